@@ -24,7 +24,7 @@ type Member struct {
 	Key        Key
 	ClientAddr string // where it serves clients, HOST:PORT; may be empty
 	NoVote     bool   // It gets no vote automatically.
-	Rejoined   bool   // It has lost a vote with its disk, and no member has got that vote yet.
+	Rejoined   bool   // Only earlier releases set and read it: the member has lost a vote with its disk.
 }
 
 // Configuration says who belongs to a cluster, who votes, and how long leases last. Each version

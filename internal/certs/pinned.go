@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"math/big"
+	"net/url"
 	"time"
 )
 
@@ -45,9 +46,10 @@ func AuthorityOf(key *ecdsa.PrivateKey) (*Authority, error) {
 	return &Authority{cert, key}, err
 }
 
-// Certify returns a certificate for an existing key. Its chain ends with the CA's certificate.
-func (a *Authority) Certify(key *ecdsa.PrivateKey, id Identity, hosts []string, now, until time.Time) (*tls.Certificate, error) {
-	f, err := a.issue(key, id, id.URI(), hosts, now, until)
+// Certify returns a certificate for an existing key, with any further URIs after that of the identity.
+// Its chain ends with the CA's certificate.
+func (a *Authority) Certify(key *ecdsa.PrivateKey, id Identity, hosts []string, now, until time.Time, more ...*url.URL) (*tls.Certificate, error) {
+	f, err := a.issue(key, id, id.URI(), hosts, now, until, more...)
 	if err != nil {
 		return nil, err
 	}

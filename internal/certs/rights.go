@@ -27,18 +27,11 @@ const (
 // CertifyClient is Certify for a client, whose certificate never expires. The rights are from
 // rights.Rights.Encode.
 func (a *Authority) CertifyClient(key *ecdsa.PrivateKey, name, rights string, now time.Time) (*tls.Certificate, error) {
-	id := Identity{Kind: Program, Name: name}
 	var limit []*url.URL
 	if rights != "" {
 		limit = append(limit, &url.URL{Scheme: rightsScheme, Opaque: "only", RawQuery: rights})
 	}
-	f, err := a.issue(key, id, id.URI(), nil, now, a.Until(), limit...)
-	if err != nil {
-		return nil, err
-	}
-	pair, err := tls.X509KeyPair(f.Cert, f.Key)
-	pair.Certificate = append(pair.Certificate, a.cert.Raw)
-	return &pair, err
+	return a.Certify(key, Identity{Kind: Program, Name: name}, nil, now, a.Until(), limit...)
 }
 
 // Rights returns the rights in a certificate, for rights.Decode, or "" if it is not limited.

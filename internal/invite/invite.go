@@ -11,7 +11,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -20,6 +19,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/secret"
@@ -139,10 +139,7 @@ func (i Invitation) Authority() *ecdsa.PrivateKey { return i.authority() }
 func (i Invitation) Fingerprint() [sha256.Size]byte { return certs.Fingerprint(i.key().Public()) }
 
 // ID returns the public name of the invitation.
-func (i Invitation) ID() string { return ID(i.Fingerprint()) }
-
-// ID returns the public name of the invitation or credential with a fingerprint.
-func ID(fingerprint [sha256.Size]byte) string { return hex.EncodeToString(fingerprint[:6]) }
+func (i Invitation) ID() string { return algo.Key(i.Fingerprint()).ID() }
 
 // String names the invitation by its ID.
 func (i Invitation) String() string { return "invitation " + i.ID() }

@@ -167,7 +167,7 @@ func (m *Member) Remove(ctx context.Context, names []string, compromised bool, b
 		}
 	}
 	if _, listed := m.Configuration().Member(algo.PeerName(name)); listed || !self { // Leave may be repeated.
-		if _, err := m.cluster.Load().Remove(ctx, removal, by, func(view.Step) {}); err != nil {
+		if _, err := m.cluster.Load().Remove(ctx, removal, by); err != nil {
 			return view.Removed{}, err
 		}
 	}

@@ -73,9 +73,7 @@ func (w *world) vouch(at, name, addr string) error {
 
 func (w *world) awaitWarning(at, words string) {
 	w.t.Helper()
-	await(w.t, fmt.Sprintf("%s to warn of %q", at, words), func() bool {
-		return strings.Contains(strings.Join(w.peers[at].Health().Warnings, "\n"), words)
-	})
+	await(w.t, fmt.Sprintf("%s to warn of %q", at, words), func() bool { return w.warns(at, words) })
 }
 
 func wantRefusedChange(t *testing.T, err error, words string) {

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/conchlock/conch/algo/membership"
 )
 
 // Rights is what a limited credential lets its client do. They apply in addition to the rules of
@@ -17,9 +19,6 @@ type Rights struct {
 	locks []Pattern
 	text  string // see Encode
 }
-
-// MaxSize bounds the result of Rights.Encode, in bytes. The configuration has a copy for each client.
-const MaxSize = 512
 
 // New returns the rights to do some things with some locks, or nil if both lists are nil. If only
 // locks is nil, they are for all locks. An empty list is an error, so that it never lifts a limit.
@@ -54,8 +53,8 @@ func New(may, locks []string) (*Rights, error) {
 	if r.may&Voters != 0 && !r.AllowAll(Voters) {
 		return nil, errors.New(`the voters belong to all locks, so the right "voters" cannot be limited to some`)
 	}
-	if r.text = (url.Values{"may": r.May(), "locks": r.Locks()}).Encode(); len(r.text) > MaxSize {
-		return nil, fmt.Errorf("the rights take %d bytes, and a credential has room for %d: name fewer locks, or their prefix followed by *", len(r.text), MaxSize)
+	if r.text = (url.Values{"may": r.May(), "locks": r.Locks()}).Encode(); len(r.text) > membership.MaxRights {
+		return nil, fmt.Errorf("the rights take %d bytes, and a credential has room for %d: name fewer locks, or their prefix followed by *", len(r.text), membership.MaxRights)
 	}
 	return r, nil
 }

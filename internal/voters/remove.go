@@ -22,7 +22,7 @@ type Removal struct {
 
 // Remove takes the steps of a removal, and returns the configuration after them. The member may be
 // this peer. Its errors are those of Change.
-func (c *Cluster) Remove(ctx context.Context, r Removal, by records.Author, progress func(view.Step)) (view.Voters, error) {
+func (c *Cluster) Remove(ctx context.Context, r Removal, by records.Author) (view.Voters, error) {
 	s, former := c.Survey(), c.Node.Former()
 	var needed []algo.PeerName
 	for _, name := range r.Names {
@@ -36,7 +36,7 @@ func (c *Cluster) Remove(ctx context.Context, r Removal, by records.Author, prog
 		}
 	}
 	defer c.reach(ctx, needed[:min(len(needed), membership.MaxWantVoters)]...)()
-	return c.follow(ctx, 0, func(s Survey) ([]Step, error) { return PlanRemoval(s, r) }, by, progress)
+	return c.follow(ctx, 0, func(s Survey) ([]Step, error) { return PlanRemoval(s, r) }, by, func(view.Step) {})
 }
 
 // PlanRemoval returns the steps that are left of a removal. One version removes all members without a

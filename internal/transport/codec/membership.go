@@ -1,9 +1,6 @@
 package codec
 
 import (
-	"cmp"
-	"fmt"
-
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/conchlock/conch/algo"
@@ -138,23 +135,6 @@ func key(c *Coder, k algo.Key) algo.Key {
 		c.refuse("it is not %d bytes long, or all of them are 0", len(k))
 	}
 	return k
-}
-
-// EncodeConfiguration returns a configuration of version 1 or later as a wire.Configuration.
-func EncodeConfiguration(m algo.Configuration) []byte {
-	var c Coder
-	configuration(&c, m)
-	return c.out
-}
-
-// DecodeConfiguration reads what EncodeConfiguration returns. The result has passed membership.Check.
-func DecodeConfiguration(b []byte) (algo.Configuration, error) {
-	c := Coder{decodes: true, in: new(input)}
-	m := get(&c, "", b, configuration)
-	if err := cmp.Or(c.err, membership.Check(m)); err != nil {
-		return algo.Configuration{}, fmt.Errorf("the configuration is not valid: %w", err)
-	}
-	return m, nil
 }
 
 // configurationSize bounds the bytes of the configuration in a message, if it has one.

@@ -2,7 +2,6 @@ package codec
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -62,17 +61,12 @@ func TestLargestConfiguration(t *testing.T) {
 	for i := range membership.MaxInvitations {
 		c.Invitations = append(c.Invitations, algo.Invitation{Key: keyOf(4, i), Created: 1 << 40, Expires: 1 << 40, Uses: 4, Addrs: addrs, Named: true})
 	}
-	bytes := EncodeConfiguration(c)
-	if bound := Bound(membership.Report{Configuration: c}); len(bytes) > bound || bound > 3<<20 {
-		t.Errorf("it takes %d bytes, and its bound is %d", len(bytes), bound)
+	if err := membership.Check(c); err != nil {
+		t.Fatal(err)
 	}
-	if got, err := DecodeConfiguration(bytes); err != nil || !reflect.DeepEqual(got, c) {
-		t.Errorf("it came back changed: %v", err)
-	}
-	c.Clients[1].Key = c.Members[0].Key
-	for _, wrong := range [][]byte{nil, bytes[:len(bytes)-1], EncodeConfiguration(c)} {
-		if _, err := DecodeConfiguration(wrong); err == nil {
-			t.Errorf("%d wrong bytes are accepted", len(wrong))
-		}
+	report := membership.Report{Configuration: c}
+	size := len(marshal(t, roundTrip(t, node.Packet{Number: 1, Time: 1, Message: report})))
+	if bound := Bound(report); size > bound || bound > 3<<20 {
+		t.Errorf("it takes %d bytes, and its bound is %d", size, bound)
 	}
 }
