@@ -24,6 +24,7 @@ const (
 
 	attributeJobList = 0x2000d // PROC_THREAD_ATTRIBUTE_JOB_LIST, since Windows 10
 	jobQuery         = 0x0004  // JOB_OBJECT_QUERY
+	jobTerminate     = 0x0008  // JOB_OBJECT_TERMINATE
 )
 
 // kernel returns a function of the system that package windows lacks.
@@ -35,7 +36,7 @@ func kernel(name string) *windows.LazyProc {
 func closeHandle(handle windows.Handle) { _ = windows.CloseHandle(handle) }
 
 // job is a job object: the command and all its descendants. The system kills them when the last
-// handle of the job is closed, so no process of the job may inherit one.
+// handle of the job is closed, so only the runner may keep one.
 type job windows.Handle
 
 func newJob(name string) (job, error) {
@@ -49,6 +50,12 @@ func newJob(name string) (job, error) {
 		return 0, err
 	}
 	return j, nil
+}
+
+// openJob opens a job that still has a handle elsewhere.
+func openJob(name string, access uintptr) (j job, ok bool) {
+	handle, _, _ := kernel("OpenJobObjectW").Call(access, 0, uintptr(unsafe.Pointer(windows.StringToUTF16Ptr(jobPrefix+name))))
+	return job(handle), handle != 0
 }
 
 func (j job) limit(flags uint32) error {
@@ -159,13 +166,13 @@ func Inside(runner int) bool {
 		if !strings.HasPrefix(name, strconv.Itoa(runner)+".") {
 			return false
 		}
-		handle, _, _ := kernel("OpenJobObjectW").Call(jobQuery, 0, uintptr(unsafe.Pointer(windows.StringToUTF16Ptr(jobPrefix+name))))
-		if handle == 0 {
+		j, ok := openJob(name, jobQuery)
+		if !ok {
 			return false
 		}
-		defer job(handle).close()
+		defer j.close()
 		var inside int32
-		ok, _, _ := kernel("IsProcessInJob").Call(uintptr(windows.CurrentProcess()), handle, uintptr(unsafe.Pointer(&inside)))
-		return ok != 0 && inside != 0
+		known, _, _ := kernel("IsProcessInJob").Call(uintptr(windows.CurrentProcess()), uintptr(j), uintptr(unsafe.Pointer(&inside)))
+		return known != 0 && inside != 0
 	})
 }

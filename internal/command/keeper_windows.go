@@ -11,11 +11,14 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// keeperEnv tells a keeper the handles that it has inherited: the job, the timer and the runner.
+// keeperEnv tells a keeper the name of the job, and the handles that it has inherited: the timer and the runner.
 const keeperEnv = "CONCH_KEEPER"
 
 // keeper is a process that kills the job when the runner has ended, or when a timer expires. The
 // runner keeps moving that timer to just before the end of the lease, unless it is suspended.
+//
+// The keeper opens the job only to kill it. A handle in a suspended keeper would keep the system from
+// killing the job of a dead runner.
 //
 // The methods are the runner's side. Those of a nil keeper do nothing.
 type keeper struct {
@@ -26,7 +29,7 @@ type keeper struct {
 
 // startKeeper starts this program again with arguments that make it call Keep. Without arguments it
 // returns nil.
-func startKeeper(args []string, j job) (*keeper, error) {
+func startKeeper(args []string, jobName string) (*keeper, error) {
 	if args == nil {
 		return nil, nil
 	}
@@ -40,7 +43,7 @@ func startKeeper(args []string, j job) (*keeper, error) {
 		return nil, os.NewSyscallError("CreateWaitableTimer", err)
 	}
 	k := &keeper{cmd: exec.Command(self, args...), timer: windows.Handle(timer), ended: make(chan struct{})}
-	if err := k.start(windows.Handle(j), k.timer, windows.CurrentProcess()); err != nil {
+	if err := k.start(jobName, k.timer, windows.CurrentProcess()); err != nil {
 		closeHandle(k.timer)
 		return nil, err
 	}
@@ -60,17 +63,17 @@ func (k *keeper) gone() <-chan struct{} {
 }
 
 // start starts the process with copies of the handles, which no later process inherits.
-func (k *keeper) start(handles ...windows.Handle) error {
+func (k *keeper) start(jobName string, handles ...windows.Handle) error {
 	// Without a console, neither Ctrl-C nor closing the window reaches the keeper.
 	attr := &syscall.SysProcAttr{CreationFlags: windows.DETACHED_PROCESS}
-	entry, self := keeperEnv+"=", windows.CurrentProcess()
+	entry, self := keeperEnv+"="+jobName, windows.CurrentProcess()
 	for _, handle := range handles {
 		if err := windows.DuplicateHandle(self, handle, self, &handle, 0, true, windows.DUPLICATE_SAME_ACCESS); err != nil {
 			return os.NewSyscallError("DuplicateHandle", err)
 		}
 		defer closeHandle(handle)
 		attr.AdditionalInheritedHandles = append(attr.AdditionalInheritedHandles, syscall.Handle(handle))
-		entry += fmt.Sprintf("%d ", handle)
+		entry += fmt.Sprintf(" %d", handle)
 	}
 	k.cmd.SysProcAttr, k.cmd.Env = attr, append(os.Environ(), entry)
 	return k.cmd.Start()
@@ -105,12 +108,18 @@ func (k *keeper) end() {
 // Keep is the keeper's process: a program calls it when it is started with [Spec.Keeper]. It returns
 // when it has killed the job. An error says that no runner has started it.
 func Keep() error {
-	var j, timer, runner windows.Handle
-	if _, err := fmt.Sscan(os.Getenv(keeperEnv), &j, &timer, &runner); err != nil {
+	var jobName string
+	var timer, runner windows.Handle
+	if _, err := fmt.Sscan(os.Getenv(keeperEnv), &jobName, &timer, &runner); err != nil {
 		return errNoRunner
 	}
 	if _, err := windows.WaitForMultipleObjects([]windows.Handle{timer, runner}, false, windows.INFINITE); err != nil {
 		return errNoRunner
 	}
-	return job(j).kill()
+	j, ok := openJob(jobName, jobTerminate)
+	if !ok {
+		return nil // The job has ended with its last handle.
+	}
+	defer j.close()
+	return j.kill()
 }

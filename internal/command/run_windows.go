@@ -30,14 +30,15 @@ type runner struct {
 
 	result   Result
 	exited   bool      // The command has ended. Others may be left.
+	unkept   bool      // The keeper has ended, so the job would outlive the lease if we were suspended.
 	warnAt   time.Time // when to say who is waited for; zero: not, or done
 	timeUp   time.Time // when Spec.MaxTime is over; zero: never
 	killedAt time.Time // when the job was first killed
 }
 
 // Run runs the command and returns when it has ended, with everything that it has started (but see
-// [Spec.CommandOnly]). They are all killed when the hold or the context ends, and shortly before the
-// lease does. Each of env is NAME=VALUE and replaces what the environment has.
+// [Spec.CommandOnly]). They are all killed when the hold, the context or the keeper ends, and shortly
+// before the lease does. Each of env is NAME=VALUE and replaces what the environment has.
 func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	r := &runner{spec: c.spec, hold: hold, signals: make(chan os.Signal, 1)}
 	signal.Notify(r.signals, os.Interrupt, syscall.SIGTERM)
@@ -50,7 +51,7 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	}
 	defer r.job.close()
 	defer r.warnings.Wait()
-	if r.keeper, err = startKeeper(c.spec.Keeper, r.job); err != nil {
+	if r.keeper, err = startKeeper(c.spec.Keeper, name); err != nil {
 		r.warn(fmt.Sprintf("if this process is suspended, the command will not be ended: %v", err))
 	}
 	defer r.keeper.end()
@@ -140,8 +141,8 @@ func (r *runner) loop(ctx context.Context, exit <-chan uint32) {
 		case <-holdDone:
 			holdDone = nil
 		case <-keeperGone:
-			if keeperGone = nil; !r.keeper.due() {
-				r.warn("the keeper was killed: if this process is suspended, the command will not be ended")
+			if keeperGone, r.unkept = nil, true; !r.keeper.due() {
+				r.warn("the command was killed, because its keeper has ended")
 			}
 		case <-timer.C:
 		}
@@ -155,7 +156,7 @@ func (r *runner) loop(ctx context.Context, exit <-chan uint32) {
 			r.result.TimedOut, r.timeUp = true, time.Time{}
 		}
 		switch failed := r.spec.Service && !r.spec.CommandOnly && r.result.Code != 0; {
-		case r.result.Lost || r.result.TimedOut || ctx.Err() != nil || r.exited && (r.result.Told || failed):
+		case r.result.Lost || r.unkept || r.result.TimedOut || ctx.Err() != nil || r.exited && (r.result.Told || failed):
 			if !r.kill(now) {
 				return
 			}

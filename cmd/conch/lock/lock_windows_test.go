@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"unsafe"
 
 	"golang.org/x/sys/windows"
 
@@ -51,6 +52,42 @@ func (p process) call(t *testing.T, name string) {
 	}
 }
 
+// keeperOf returns the child of conch lock that is this program, and is not its command.
+func keeperOf(t *testing.T, runner int, job ...string) process {
+	t.Helper()
+	all, err := windows.CreateToolhelp32Snapshot(windows.TH32CS_SNAPPROCESS, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = windows.CloseHandle(all) }() // The handle is valid.
+	p := windows.ProcessEntry32{Size: uint32(unsafe.Sizeof(windows.ProcessEntry32{}))}
+	for err = windows.Process32First(all, &p); err == nil; err = windows.Process32Next(all, &p) {
+		if int(p.ParentProcessID) != runner || slices.Contains(job, strconv.Itoa(int(p.ProcessID))) {
+			continue
+		}
+		// An orphan keeps its parent's ID, which the runner may have got since.
+		if started(p.ProcessID) >= started(uint32(runner)) && strings.EqualFold(windows.UTF16ToString(p.ExeFile[:]), filepath.Base(os.Args[0])) {
+			return open(t, strconv.Itoa(int(p.ProcessID)))
+		}
+	}
+	t.Fatalf("there is no keeper: %v", err)
+	return 0
+}
+
+// started returns when a process was created, or 0 if it is gone.
+func started(pid uint32) int64 {
+	handle, err := windows.OpenProcess(windows.PROCESS_QUERY_LIMITED_INFORMATION, false, pid)
+	if err != nil {
+		return 0
+	}
+	defer func() { _ = windows.CloseHandle(handle) }() // The handle is valid.
+	var created, other windows.Filetime
+	if windows.GetProcessTimes(handle, &created, &other, &other, &other) != nil {
+		return 0
+	}
+	return created.Nanoseconds()
+}
+
 func TestCommandsOnWindows(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
@@ -90,14 +127,18 @@ func TestCommandsOnWindows(t *testing.T) {
 func TestNoOverlapOnWindows(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	for _, name := range []string{"killed", "suspended", "forced"} {
+	for _, name := range []string{"killed", "suspended", "forced", "killed-while-keeper-suspended"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			first := start(t, addr, "lock --ttl 4s "+name, role(append([]string{"both"}, role("stay")...)...)...)
-			job := []process{open(t, first.Line()), open(t, first.Line())}
+			pids := []string{first.Line(), first.Line()}
+			job := []process{open(t, pids[0]), open(t, pids[1])}
 			runner := open(t, strconv.Itoa(first.Process.Pid))
 			next := child.Start(t, child.Self("hold", name), "CONCH_ADDR="+addr)
 			switch name {
+			case "killed-while-keeper-suspended":
+				keeperOf(t, first.Process.Pid, pids...).call(t, "NtSuspendProcess")
+				fallthrough
 			case "killed":
 				_ = first.Process.Kill() // If this fails, so does the wait below.
 			case "suspended":
@@ -113,11 +154,27 @@ func TestNoOverlapOnWindows(t *testing.T) {
 			if name == "suspended" {
 				runner.call(t, "NtResumeProcess")
 			}
-			if name != "killed" {
+			if !strings.HasPrefix(name, "killed") {
 				first.Exits(exit.Lost)
 			}
 			next.Finish()
 		})
+	}
+}
+
+// Without a keeper, nothing would end the command if conch lock were suspended.
+func TestKeeperKilledOnWindows(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	r := start(t, addr, "lock x", role(append([]string{"both"}, role("stay")...)...)...)
+	pids := []string{r.Line(), r.Line()}
+	job := []process{open(t, pids[0]), open(t, pids[1])}
+	if err := windows.TerminateProcess(windows.Handle(keeperOf(t, r.Process.Pid, pids...)), 1); err != nil {
+		t.Fatal(err)
+	}
+	r.Await("the command was killed, because its keeper has ended")
+	if r.Exits(137); !job[0].ended() || !job[1].ended() {
+		t.Error("the job still runs")
 	}
 }
 
