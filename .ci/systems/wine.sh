@@ -46,4 +46,5 @@ cp -a "$base"/{*.reg,.update-timestamp,dosdevices} "$WINEPREFIX"
 ln -s "$base/drive_c/windows" "$WINEPREFIX/drive_c"
 # Wine's services must outlast the first program, and must not keep the command's pipes open.
 { wineserver -p && wine cmd /c exit; } </dev/null >/dev/null 2>&1
+umask 077 # Wine derives access lists from modes, and a user's directories are private on Windows.
 "$@"

@@ -4,6 +4,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"unsafe"
+
+	"golang.org/x/sys/windows"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
@@ -82,7 +85,36 @@ func TestInviteOnWindows(t *testing.T) {
 	invitation := l.says(exit.OK, "conch-invite-", "invite", atA)
 	l.start("join", strings.TrimSpace(invitation), "--name", "b", "--dir", "b", "--advertise", addrs[2], "--serve", addrs[3], "--socket", "b.sock")
 	l.awaitPeer(atB)
-	l.says(exit.Denied, "in its state directory", "invite", atB)
+	l.says(exit.Denied, "private state directory", "invite", atB)
 	l.says(exit.OK, "conch-client-", "invite", "--client", "billing", atA)
 	l.says(exit.OK, "b", "remove", "b", atA)
+}
+
+// A directory that exists keeps its access list. If that admits others, its socket identifies nobody.
+func TestSharedDirectoryOnWindows(t *testing.T) {
+	t.Parallel()
+	l, addrs := laptop{t, system.ShortDir(t)}, freeAddrs(t, 2)
+	dir := filepath.Join(l.home, "a")
+	everybody, err := windows.SecurityDescriptorFromString("D:(A;OICI;FA;;;WD)")
+	if err == nil {
+		err = windows.CreateDirectory(windows.StringToUTF16Ptr(dir), &windows.SecurityAttributes{Length: uint32(unsafe.Sizeof(windows.SecurityAttributes{})), SecurityDescriptor: everybody})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	list := func() string {
+		d, err := windows.GetNamedSecurityInfo(dir, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return d.String()
+	}
+	before, at := list(), "--addr=unix:"+filepath.Join("a", "conch.sock")
+	peer := l.start("init", "--name", "a", "--dir", "a", "--advertise", addrs[0], "--serve", addrs[1])
+	l.awaitPeer(at)
+	if after := list(); after != before {
+		t.Fatalf("the access list %s has become %s", before, after)
+	}
+	peer.Await("is not private")
+	l.says(exit.Denied, "private state directory", "invite", at)
 }

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"unsafe"
 
@@ -41,15 +42,33 @@ func TestPrivate(t *testing.T) {
 	d, err := private()
 	must(t, err)
 	wantPrivate(t, d)
+	must(t, check(d))
+}
+
+func TestCheck(t *testing.T) {
+	for text, want := range map[string]string{
+		"O:BAD:(A;;FA;;;SY)(A;OICIIO;FA;;;CO)": "",
+		"O:SYD:(D;;FA;;;WD)(A;;FA;;;BA)":       "",
+		"O:BGD:(A;;FA;;;SY)":                   "it belongs to",
+		"O:SYD:(A;;FA;;;SY)(A;;FR;;;BU)":       "it admits",
+		"O:SYD:(A;OICIIO;FA;;;AU)":             "it admits",
+		"O:SY":                                 "it has no access list",
+	} {
+		d, err := windows.SecurityDescriptorFromString(text)
+		must(t, err)
+		if err := check(d); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", text, err, want)
+		}
+	}
 }
 
 func TestFilesInherit(t *testing.T) {
-	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "before"), nil, 0o666))
-	must(t, Restrict(dir))
-	must(t, os.WriteFile(filepath.Join(dir, "after"), nil, 0o666))
+	dir := filepath.Join(t.TempDir(), "parent", "new")
+	must(t, MakeDir(dir+`\`))
+	must(t, Check(dir))
+	must(t, os.WriteFile(filepath.Join(dir, "file"), nil, 0o666))
 	system.SkipUnderWine(t, "it does not store access lists")
-	for _, name := range []string{".", "before", "after"} {
+	for _, name := range []string{".", "file"} {
 		d, err := windows.GetNamedSecurityInfo(filepath.Join(dir, name), windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
 		must(t, err)
 		wantPrivate(t, d)

@@ -56,11 +56,13 @@ func (c *Config) serveSocket(peer *conch.Peer, server *service.Server) error {
 		c.warn("Windows does not name the user at a socket, so rules for users and groups never apply: give each client a credential or a certificate")
 	}
 	if acl.Needed && c.Member && sameFile(filepath.Dir(path), c.Peer.Dir) {
-		// The socket inherits the access list of the keys, so there is no moment in which others can connect.
-		if err := acl.Restrict(c.Peer.Dir); err != nil {
-			return &conch.ConfigError{Field: "Dir", Err: err}
+		// The socket starts with the directory's access list, so only a private directory keeps others
+		// from connecting in its first moment.
+		if err := acl.Check(c.Peer.Dir); err != nil {
+			c.warn(fmt.Sprintf("%v; this peer refuses conch invite, remove and leave until the directory is yours alone: change that in its Properties, under Security, and restart the peer", err))
+		} else {
+			server.TrustSocket()
 		}
-		server.TrustSocket()
 	}
 	l, err := inbound.ListenUnixMode(path, mode)
 	switch {

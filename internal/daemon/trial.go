@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/acl"
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/resolve"
@@ -66,7 +67,7 @@ func tryGossip(addr string) (io.Closer, error) {
 	return l, nil
 }
 
-func makeDir(dir string) (io.Closer, error) { return io.NopCloser(nil), os.MkdirAll(dir, 0o755) }
+func makeDir(dir string) (io.Closer, error) { return io.NopCloser(nil), acl.MakeDir(dir) }
 
 // tryFile checks that a file can be created in a directory.
 func tryFile(dir string) (io.Closer, error) {

@@ -180,10 +180,7 @@ func (d Directory) WriteKeys(data []byte) error {
 	if data == nil {
 		return os.Remove(path)
 	}
-	if err := os.MkdirAll(string(d), 0o755); err != nil { // Other users may need the socket in it.
-		return err
-	}
-	if err := acl.Restrict(string(d)); err != nil {
+	if err := acl.MakeDir(string(d)); err != nil {
 		return err
 	}
 	f, err := outfile.Create(path, 0o600)

@@ -24,7 +24,7 @@ func (a *access) isOwner(c net.Conn) bool {
 // howToBeOwner is the advice for any other caller.
 func howToBeOwner() string {
 	if acl.Needed {
-		return "run the command on a member whose socket is in its state directory"
+		return "run the command on a member whose socket is in a private state directory"
 	}
 	return "run the command on a member, with sudo"
 }

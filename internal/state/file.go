@@ -29,7 +29,7 @@ type file struct {
 
 // openFile opens the database in a directory, and makes both if need be.
 func openFile(dir string) (*file, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := acl.MakeDir(dir); err != nil {
 		return nil, fmt.Errorf("directory for the peer's state: %w", err)
 	}
 	f := &file{path: filepath.Join(dir, File)}

@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/acl"
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/local"
@@ -138,7 +139,7 @@ func (s *setup) enroll(cmd *cobra.Command, enter func(context.Context) error) er
 		if s.settings, err = s.settings.WithPorts(s.service == nil && (cmd.Flags().Changed("dir") || cmd.Flags().Changed("name"))); err != nil {
 			return err
 		}
-		if err := os.MkdirAll(s.dir, 0o755); err != nil { // Other users may need the socket in it.
+		if err := acl.MakeDir(s.dir); err != nil {
 			return err
 		}
 		if !wasMember { // A member can go on with its earlier settings.
