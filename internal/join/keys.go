@@ -5,7 +5,6 @@ import (
 	"crypto/elliptic"
 	"encoding/json"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -158,21 +157,13 @@ type Directory string
 
 // ReadKeys implements Disk.
 func (d Directory) ReadKeys() ([]byte, error) {
-	path := filepath.Join(string(d), File)
-	if !exists(path) {
+	if !d.has(File) {
 		return nil, nil
 	}
-	return os.ReadFile(path)
+	return os.ReadFile(filepath.Join(string(d), File))
 }
 
-// exists reports false only if there is certainly no such file.
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	if dir, dirErr := os.Stat(filepath.Dir(path)); dirErr == nil && !dir.IsDir() {
-		return false
-	}
-	return !errors.Is(err, fs.ErrNotExist)
-}
+func (d Directory) has(name string) bool { return statedir.Dir{Path: string(d)}.Has(name) }
 
 // WriteKeys implements Disk.
 func (d Directory) WriteKeys(data []byte) error {
@@ -196,7 +187,7 @@ func (d Directory) WriteKeys(data []byte) error {
 
 // Record implements Disk.
 func (d Directory) Record() (r membership.Record, used bool, err error) {
-	if !exists(filepath.Join(string(d), state.File)) {
+	if !d.has(state.File) {
 		return r, false, nil
 	}
 	c, err := state.Inspect(string(d))
@@ -215,7 +206,7 @@ func (d Directory) Enter(name algo.PeerName, r membership.Record) error {
 // to join again, and counts as Joining.
 func Inspect(dir string) (Info, error) {
 	k, err := readKeys(Directory(dir))
-	if k.State == Joined && !exists(filepath.Join(dir, state.File)) {
+	if k.State == Joined && !Directory(dir).has(state.File) {
 		k.State = Joining
 	}
 	return k.Info, err

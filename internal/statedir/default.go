@@ -40,7 +40,7 @@ func Default() (string, error) {
 // own returns the directory of the machine with an ID, given the one that is named after its host. The
 // ID alone proves nothing, because copies of a machine may keep it.
 func own(named, id string) string {
-	if d := (Dir{Path: named}); d.has(KeysFile) || d.has(StateFile) {
+	if d := (Dir{Path: named}); d.Has(KeysFile) || d.Has(StateFile) {
 		return named
 	}
 	dirs := beside(named)
@@ -80,7 +80,7 @@ func beside(path string) (dirs []Dir) {
 	parent := filepath.Dir(path)
 	entries, _ := os.ReadDir(parent) // It may not exist.
 	for _, e := range entries {
-		if d := (Dir{Path: filepath.Join(parent, e.Name())}); e.IsDir() && d.Path != path && d.has(KeysFile) {
+		if d := (Dir{Path: filepath.Join(parent, e.Name())}); e.IsDir() && d.Path != path && d.Has(KeysFile) {
 			if d, err := Inspect(d.Path); err == nil {
 				dirs = append(dirs, d)
 			}

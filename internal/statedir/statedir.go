@@ -67,7 +67,7 @@ type Dir struct {
 // and Damage never quote KeysFile.
 func Inspect(path string) (Dir, error) {
 	d := Dir{Path: path}
-	if d.has(KeysFile) {
+	if d.Has(KeysFile) {
 		data, err := os.ReadFile(filepath.Join(path, KeysFile))
 		if err != nil {
 			return d, err
@@ -78,13 +78,13 @@ func Inspect(path string) (Dir, error) {
 		d.Path = path
 	}
 	switch {
-	case d.State == Member && !d.has(StateFile):
+	case d.State == Member && !d.Has(StateFile):
 		d.State = Stateless
-	case d.State == New && d.has(StateFile):
+	case d.State == New && d.Has(StateFile):
 		d.State = ByHand
 	case (d.State == New || d.State == Joining) && d.unfinished() == "init":
 		d.State = Founding
-	case d.State == New && d.has(DamagedStateFile): // The join was killed, and the member's cluster may live.
+	case d.State == New && d.Has(DamagedStateFile): // The join was killed, and the member's cluster may live.
 		d.State = Joining
 	}
 	return d, nil
@@ -99,8 +99,8 @@ func (d Dir) unfinished() string {
 	return run.Command
 }
 
-// has reports false only if there is certainly no such file.
-func (d Dir) has(name string) bool {
+// Has reports false only if the directory has certainly no such file.
+func (d Dir) Has(name string) bool {
 	if info, err := os.Stat(d.Path); err == nil && !info.IsDir() {
 		return false
 	}
