@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"sync"
 
 	"github.com/conchlock/conch/internal/lockname"
 )
@@ -164,12 +165,14 @@ func (d *Directory) others(lock string) (paths []string) {
 
 // plain are the names of locks that can be names of files as they are, on file
 // systems that make no difference between small and large letters too.
-var plain = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,99}$`)
+var plain = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,99}$`)
+})
 
 // path returns the path of a lock's sidecar, without its suffix. Sidecars name
 // their locks: should two ever share a file they wait for each other, no more.
 func (d *Directory) path(lock string) string {
-	if !plain.MatchString(lock) {
+	if !plain().MatchString(lock) {
 		return filepath.Join(d.dir, fmt.Sprintf("=%x", sha256.Sum256([]byte(lock))))
 	}
 	return filepath.Join(d.dir, lock)

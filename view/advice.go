@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/age"
+	"github.com/conchlock/conch/internal/words"
 )
 
 // Explain says what has happened to a job and what to do about it, such as "export failed on web2 at
@@ -14,7 +15,7 @@ import (
 // job is ok or running. Times are in the zone of now. The text is meant for people, and its wording
 // may change.
 func (j *Job) Explain(now time.Time) string {
-	name := shellWord(j.Name)
+	name := words.ForShell(j.Name)
 	rerun := fmt.Sprintf("conch lock %s --rerun -- COMMAND", name)
 	switch {
 	case j.State == JobPaused && j.Pause != nil:
@@ -66,7 +67,7 @@ func (j *Job) Warnings(now time.Time) (warnings []string) {
 	}
 	if p := j.Pause; p != nil && p.Overlong {
 		warnings = append(warnings, fmt.Sprintf("%s has been paused for %s, %s. To resume it: conch jobs resume %s",
-			j.Name, age.Format(now.Sub(p.Since)), p.Describe(now), shellWord(j.Name)))
+			j.Name, age.Format(now.Sub(p.Since)), p.Describe(now), words.ForShell(j.Name)))
 	}
 	if r := j.Unchecked; r != nil {
 		warnings = append(warnings, fmt.Sprintf("%s was run on %s %s by an earlier release of Conch, which ignores pauses and --attempts. Upgrade Conch there.",
@@ -117,14 +118,4 @@ func at(t, now time.Time) string {
 		return "on " + text
 	}
 	return "at " + text
-}
-
-var plainWord = regexp.MustCompile(`^[\pL\pN_@%+=:,./-]+$`)
-
-// shellWord quotes a name if a shell would not read it as one word.
-func shellWord(name string) string {
-	if plainWord.MatchString(name) {
-		return name
-	}
-	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }

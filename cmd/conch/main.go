@@ -22,7 +22,7 @@ func main() {
 	lock.KeepJob(os.Args[1:])
 	peer.UseOneCore(os.Args[1:])
 	lock.ServeJobs(os.Args[1:])
-	root := rootCommand()
+	root := rootFor(os.Args[1:])
 	if os.Getpid() == 1 && runsJob(root, os.Args[1:]) {
 		command.BecomeInit()
 	}
@@ -35,14 +35,20 @@ func runsJob(root *cobra.Command, args []string) bool {
 	return err == nil && (cmd.Name() == "lock" || cmd.Name() == "lead")
 }
 
+// rootFor returns conch with the commands that the arguments need. Scripts run conch lock often, and
+// building all other commands is a large part of the start of the process.
+func rootFor(args []string) *cobra.Command {
+	if len(args) == 0 || args[0] != "lock" {
+		return rootCommand()
+	}
+	root := emptyRoot()
+	root.AddCommand(lock.Lock())
+	return root
+}
+
 // rootCommand puts the commands together, grouped by what one wants to do.
 func rootCommand() *cobra.Command {
-	root := &cobra.Command{
-		Use:   "conch",
-		Short: "A mutex for programs on different machines, without a lock server",
-		Long: "Conch is a lock for programs on different machines, without a lock server. Each machine\n" +
-			"runs a peer, and the peers agree among themselves who holds a lock.",
-	}
+	root := emptyRoot()
 	// The help lists groups and commands in this order.
 	add := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
@@ -63,6 +69,17 @@ func rootCommand() *cobra.Command {
 		study.Demo(), playground.Play(ask.UI()), study.Sim(), study.Compare(),
 		study.Check(), study.Explain(), study.Diagram(), study.Report(), study.Trace())
 	root.AddCommand(versionCommand(), manualCommand())
+	return root
+}
+
+// emptyRoot returns conch without its commands.
+func emptyRoot() *cobra.Command {
+	root := &cobra.Command{
+		Use:   "conch",
+		Short: "A mutex for programs on different machines, without a lock server",
+		Long: "Conch is a lock for programs on different machines, without a lock server. Each machine\n" +
+			"runs a peer, and the peers agree among themselves who holds a lock.",
+	}
 	setHelp(root)
 	root.Version = version()
 	root.SetVersionTemplate("conch {{.Version}}\n")

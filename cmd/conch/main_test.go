@@ -90,3 +90,15 @@ func TestHelp(t *testing.T) {
 		t.Errorf("completion bash: exit %d, %d bytes", code, len(stdout))
 	}
 }
+
+// conch lock starts without the other commands, and says the same as with them.
+func TestLockAlone(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"lock", "lock --help", "lock --version", "lock x --wiat 1s -- true", "lock x --try --wait 1s -- true"} {
+		args := strings.Fields(line)
+		wantCode, wantOut, wantErr := runConch(t, args...)
+		if code, stdout, stderr := conchtest.Run(t, rootFor(args), args...); code != wantCode || stdout != wantOut || stderr != wantErr {
+			t.Errorf("conch %s: exit %d, %q, %q; want %d, %q, %q", line, code, stdout, stderr, wantCode, wantOut, wantErr)
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/conchlock/conch/algo"
 )
@@ -47,7 +48,9 @@ func (i Identity) URI() *url.URL {
 }
 
 // programName is what a SPIFFE ID allows between two slashes, within bounds.
-var programName = regexp.MustCompile(`^[a-zA-Z0-9_-][a-zA-Z0-9._-]{0,62}$`)
+var programName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[a-zA-Z0-9_-][a-zA-Z0-9._-]{0,62}$`)
+})
 
 // Check returns an error if no certificate can be for i.
 func (i Identity) Check() error {
@@ -55,7 +58,7 @@ func (i Identity) Check() error {
 	case Peer:
 		return algo.PeerName(i.Name).Check()
 	case Program:
-		if !programName.MatchString(i.Name) {
+		if !programName().MatchString(i.Name) {
 			return fmt.Errorf("%q is not a valid name for a program: use at most 63 letters, digits, dots, hyphens and underscores, and no dot first", i.Name)
 		}
 		return nil

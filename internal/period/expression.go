@@ -113,9 +113,9 @@ func timeFields(text string) ([]string, error) {
 
 // isField reports whether a word may be a field for seconds, weekdays or years, which other
 // schedulers put in sixth place.
-func isField(word string) bool { return otherField.MatchString(word) }
-
-var otherField = regexp.MustCompile(`(?i)^([0-9*?,/#LW-]|(sun|mon|tues?|wed|wednes|thu|thurs|fri|sat|satur)(day)?)+$`)
+func isField(word string) bool {
+	return regexp.MustCompile(`(?i)^([0-9*?,/#LW-]|(sun|mon|tues?|wed|wednes|thu|thurs|fri|sat|satur)(day)?)+$`).MatchString(word)
+}
 
 func expand(abbreviation string) ([]string, error) {
 	text, ok := map[string]string{

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/conchlock/conch/internal/plain"
 )
@@ -79,11 +80,13 @@ func Find(text, prefix string, whole func(string) bool) (string, error) {
 
 // shown matches a secret of either kind, or enough of one to differ from the name of a file. Its lines
 // may be wrapped, also after %q has escaped their ends.
-var shown = regexp.MustCompile(`(` + Invitation + `|` + Credential + `)(?:[\w.-](?:(?:[\r\n]|\\[rn])[\s>]*)*){52,}`)
+var shown = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(` + Invitation + `|` + Credential + `)(?:[\w.-](?:(?:[\r\n]|\\[rn])[\s>]*)*){52,}`)
+})
 
 // In reports whether a text seems to contain a secret, so that it must not be shown.
-func In(text string) bool { return shown.MatchString(text) }
+func In(text string) bool { return shown().MatchString(text) }
 
 // Hide shortens each secret in a message to its prefix. Many messages quote an argument or a flag's
 // value, and a user may have put a secret in the wrong place.
-func Hide(message string) string { return shown.ReplaceAllString(message, "$1...") }
+func Hide(message string) string { return shown().ReplaceAllString(message, "$1...") }

@@ -9,22 +9,16 @@ import (
 	"unicode"
 )
 
-// unquoted finds a key whose value is a text without quotes: it has a letter or a colon.
-var unquoted = regexp.MustCompile(`^\s*([\w.-]+)\s*=\s*([^"'\[{#]*[\pL:][^"'\[{#]*)`)
-
 // misread finds lines that are written as in another kind of file, and says what to write.
-var misread = []struct {
-	line *regexp.Regexp
-	say  string
-}{
-	{regexp.MustCompile("^\\s*```"), "this line belongs to the page that the file was copied from: remove it"},
-	{regexp.MustCompile(`^\s*(;|//)`), "a comment begins with #"},
-	{regexp.MustCompile(`^\s*\{`), `this is JSON: write one key per line, as in name = "a"`},
-	{regexp.MustCompile(`^\s*["'\w.-]+\s*:`), `write = after a key, not a colon, as in name = "a"`},
-	{regexp.MustCompile(`^\s*[\w.-]+\s*=\s*"[^"']*\\[^"']*"`), `write a path with \ in single quotes, as in dir = 'C:\conch'`},
-	{regexp.MustCompile(`^\s*[\w.-]+\s*=\s*\[\s*[\pL]`), `write each text in quotes, as in voters = ["a", "b"]`},
-	{regexp.MustCompile(`^\s*[\w.-]+\s*=\s*("[^"]*"|'[^']*'|\w+)\s*,\s*(#.*)?$`), "remove the comma after the value"},
-	{regexp.MustCompile(`^\s*[\w.-]+\s*=\s*("[^"]*|'[^']*)$`), "the closing quotation mark is missing"},
+var misread = []struct{ line, say string }{
+	{"^\\s*```", "this line belongs to the page that the file was copied from: remove it"},
+	{`^\s*(;|//)`, "a comment begins with #"},
+	{`^\s*\{`, `this is JSON: write one key per line, as in name = "a"`},
+	{`^\s*["'\w.-]+\s*:`, `write = after a key, not a colon, as in name = "a"`},
+	{`^\s*[\w.-]+\s*=\s*"[^"']*\\[^"']*"`, `write a path with \ in single quotes, as in dir = 'C:\conch'`},
+	{`^\s*[\w.-]+\s*=\s*\[\s*[\pL]`, `write each text in quotes, as in voters = ["a", "b"]`},
+	{`^\s*[\w.-]+\s*=\s*("[^"]*"|'[^']*'|\w+)\s*,\s*(#.*)?$`, "remove the comma after the value"},
+	{`^\s*[\w.-]+\s*=\s*("[^"]*|'[^']*)$`, "the closing quotation mark is missing"},
 }
 
 // meant says what to write in a line of a file that cannot be read; "" if
@@ -44,11 +38,12 @@ func meant(text []byte, line int) string {
 		}
 	}
 	for _, m := range misread {
-		if m.line.MatchString(at) {
+		if regexp.MustCompile(m.line).MatchString(at) {
 			return m.say
 		}
 	}
-	match := unquoted.FindStringSubmatch(at)
+	// The value of a key may be a text without quotes: it has a letter or a colon.
+	match := regexp.MustCompile(`^\s*([\w.-]+)\s*=\s*([^"'\[{#]*[\pL:][^"'\[{#]*)`).FindStringSubmatch(at)
 	if match == nil {
 		return ""
 	}

@@ -1,4 +1,4 @@
-// Package words writes text for people: it breaks lines, formats lists, and finds the
+// Package words writes text for people: it breaks lines, formats lists, quotes commands, and finds the
 // word that a misspelled one stands for.
 package words
 

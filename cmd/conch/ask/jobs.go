@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -73,7 +74,7 @@ func Jobs() *cobra.Command {
 // pointToRerun answers those who expect a subcommand that runs a job.
 func pointToRerun(_ *cobra.Command, args []string) error {
 	if len(args) > 1 && slices.Contains([]string{"rerun", "retry", "run"}, args[0]) {
-		return fmt.Errorf("conch jobs runs nothing: use conch lock %s --rerun -- CMD ARGS", show.ShellWord(args[1]))
+		return fmt.Errorf("conch jobs runs nothing: use conch lock %s --rerun -- CMD ARGS", words.ForShell(args[1]))
 	}
 	return nil
 }
@@ -141,7 +142,7 @@ func (o *jobsOptions) doubt(list *view.Jobs) error {
 	case list.Incomplete != "":
 		return exit.With(exit.Unknown, fmt.Errorf("the list may be incomplete: %s", list.Incomplete))
 	case o.check && len(unknown) > 0:
-		return exit.With(exit.Unknown, fmt.Errorf("peer %s cannot read the schedule of %s: upgrade it, or ask another peer", list.Peer, firstFew(unknown)))
+		return exit.With(exit.Unknown, fmt.Errorf("peer %s cannot read the schedule of %s: upgrade it, or ask another peer", list.Peer, words.List(unknown)))
 	case o.check && len(list.Jobs) == 0 && o.lock != "":
 		return exit.With(exit.False, fmt.Errorf("no job whose name begins with %q has ever run", o.lock))
 	}
@@ -169,14 +170,6 @@ func lacksSchedule(j *view.Job) bool {
 	}
 	_, scheduled := period.Parse(j.Success.Key)
 	return scheduled
-}
-
-func firstFew(list []string) string {
-	const most = 5
-	if len(list) > most {
-		return fmt.Sprintf("%s, and %d more", strings.Join(list[:most], ", "), len(list)-most)
-	}
-	return strings.Join(list, ", ")
 }
 
 // forgetCommand returns conch jobs forget.

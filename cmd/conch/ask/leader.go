@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -32,7 +33,7 @@ func Leader() *cobra.Command {
 		Example: "  conch leader scheduler --watch",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 || cmd.ArgsLenAtDash() == 1 {
-				return exit.Usage("conch leader only shows who leads; to run a command on the leader: conch lead %s", show.ShellWords(append([]string{args[0], "--"}, args[1:]...)))
+				return exit.Usage("conch leader only shows who leads; to run a command on the leader: conch lead %s", words.ForShell(append([]string{args[0], "--"}, args[1:]...)...))
 			}
 			return oneLock(&o.lock)(cmd, args)
 		},

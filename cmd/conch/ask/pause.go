@@ -10,9 +10,9 @@ import (
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/age"
 	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/words"
 )
 
 // pauseCommand returns conch jobs pause.
@@ -45,7 +45,7 @@ func pauseCommand() *cobra.Command {
 			if length != 0 {
 				limit = " for " + age.Exact(length)
 			}
-			return exit.Result(cmd, map[string]any{"lock": o.lock, "known": known}, "%s is paused%s. To resume it: conch jobs resume %s\n", o.lock, limit, show.ShellWord(o.lock))
+			return exit.Result(cmd, map[string]any{"lock": o.lock, "known": known}, "%s is paused%s. To resume it: conch jobs resume %s\n", o.lock, limit, words.ForShell(o.lock))
 		}),
 	}
 	o.add(cmd)

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/words"
 )
 
 // missingDashes is the error for a command without -- before it, as flock takes it. It
@@ -18,7 +18,7 @@ func missingDashes(cmd *cobra.Command, lock string) error {
 	f := cmd.Flags()
 	f.SetInterspersed(false) // it stops at the first word that is no flag: the lock, then the program
 	if f.Parse(typed) != nil || f.NArg() == 0 || f.Parse(f.Args()[1:]) != nil || f.NArg() == 0 {
-		return exit.Usage(text, show.ShellWord(lock)+" -- CMD ARGS")
+		return exit.Usage(text, words.ForShell(lock)+" -- CMD ARGS")
 	}
-	return exit.Usage(text, show.ShellWords(slices.Insert(slices.Clone(typed), len(typed)-f.NArg(), "--")))
+	return exit.Usage(text, words.ForShell(slices.Insert(slices.Clone(typed), len(typed)-f.NArg(), "--")...))
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/clock"
 	"github.com/conchlock/conch/internal/command"
 	"github.com/conchlock/conch/internal/label"
+	"github.com/conchlock/conch/internal/words"
 )
 
 // keeperCommand is how conch lock starts itself again, to end its command if conch lock
@@ -56,13 +56,13 @@ func (o *lockOptions) addJob(cmd *cobra.Command) {
 }
 
 // checkJob finds what is wrong with the flags and arguments, and returns the lock and the command.
-func (o *lockOptions) checkJob(cmd *cobra.Command, args []string) (name string, words []string, err error) {
+func (o *lockOptions) checkJob(cmd *cobra.Command, args []string) (name string, program []string, err error) {
 	switch dash := cmd.ArgsLenAtDash(); {
 	case dash < 0 && len(args) == 2 && o.shell: // as in flock
 	case dash < 0 && len(args) > 1:
 		err = missingDashes(cmd, args[0])
 	case len(args) == 1 && o.once.rerun:
-		err = exit.Usage("a job's command is not stored, so write it after --, as in: conch lock %s --rerun -- CMD ARGS", show.ShellWord(args[0]))
+		err = exit.Usage("a job's command is not stored, so write it after --, as in: conch lock %s --rerun -- CMD ARGS", words.ForShell(args[0]))
 	case dash != 1 || len(args) == dash:
 		err = exit.Usage("write the command after --, as in: conch %s %s -- CMD ARGS", cmd.Name(), args[0])
 	}
@@ -135,10 +135,8 @@ func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, u
 	return result, unlocked
 }
 
-// traceparents are those of the only version that there is.
-var traceparents = regexp.MustCompile("^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$")
-
 // isTraceparent says that a text names a span, as a traceparent header does.
 func isTraceparent(text string) bool {
-	return traceparents.MatchString(text) && strings.Trim(text[3:35], "0") != "" && strings.Trim(text[36:52], "0") != ""
+	form := regexp.MustCompile("^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$") // 00 is the only version.
+	return form.MatchString(text) && strings.Trim(text[3:35], "0") != "" && strings.Trim(text[36:52], "0") != ""
 }

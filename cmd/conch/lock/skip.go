@@ -8,6 +8,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/words"
 )
 
 // without ends a command that has not got the lock, or whose job is not to run.
@@ -39,7 +40,7 @@ func (o *onceFlags) skipEvent(lock string, err error) (show.Event, bool) {
 	kind, advice := "done", ""
 	switch {
 	case errors.Is(skip, conch.ErrPaused):
-		kind, advice = "paused", ". Nothing was run. To resume the job: conch jobs resume "+show.ShellWord(lock)
+		kind, advice = "paused", ". Nothing was run. To resume the job: conch jobs resume "+words.ForShell(lock)
 	case errors.Is(skip, conch.ErrNoAttempts):
 		kind, advice = "exhausted", ". Nothing was run. To make one more attempt, add --rerun"
 	case o.rerun:

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/outfile"
 	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/words"
 )
 
 // Unfinished describes a run of conch init or conch join that has not finished.
@@ -66,5 +66,5 @@ func (l *loader) checkSaved() error {
 			flags = append(flags, "--"+name+"="+u.Given.Value(name))
 		}
 	}
-	return exit.Usage("conch %s was interrupted before it saved its settings: run it again, with %s", u.Command, show.ShellWords(flags))
+	return exit.Usage("conch %s was interrupted before it saved its settings: run it again, with %s", u.Command, words.ForShell(flags...))
 }

@@ -1,0 +1,22 @@
+package words
+
+import (
+	"strings"
+	"unicode"
+)
+
+// ForShell joins words into a command line that a shell splits in the same way. It quotes only the
+// words that need it.
+func ForShell(words ...string) string {
+	special := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !strings.ContainsRune("_@%+=:,./-", r)
+	}
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		if word == "" || strings.ContainsFunc(word, special) {
+			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+		quoted[i] = word
+	}
+	return strings.Join(quoted, " ")
+}
