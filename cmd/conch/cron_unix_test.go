@@ -13,18 +13,8 @@ import (
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
-
-// shortTempDir returns a directory whose path leaves room for a socket.
-func shortTempDir(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "conch")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return dir
-}
 
 // Cron has another environment than a login, and still its job finds a peer that was started there.
 func TestCronFindsPeer(t *testing.T) {
@@ -36,7 +26,7 @@ func TestCronFindsPeer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	home := shortTempDir(t)
+	home := system.ShortDir(t)
 	self := asOrdinaryUser(t, home)
 	env := func(tmp string) []string {
 		return []string{"HOME=" + home, "XDG_RUNTIME_DIR=", "TMPDIR=" + filepath.Join(home, tmp)}

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/serve"
 )
 
@@ -22,12 +22,11 @@ import (
 func TestCommandsReachAnEmbeddedPeer(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
-	dir, err := os.MkdirTemp("", "conch") // A socket's path is short.
-	addrs, busy := loopback.Free(2)
-	if err := errors.Join(err, busy); err != nil {
+	dir := system.ShortDir(t)
+	addrs, err := loopback.Free(2)
+	if err != nil {
 		t.Fatal(err)
 	}
-	defer os.RemoveAll(dir)
 	founding, err := invite.NewCluster(addrs[:1], time.Now())
 	if err != nil {
 		t.Fatal(err)

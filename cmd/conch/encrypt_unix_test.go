@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/cluster"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // secured is three peers that compete for a lock all the time, while their certificates or keys
@@ -34,11 +34,7 @@ type secured struct {
 // other as cluster.Config.Discovery says.
 func startSecured(t *testing.T, discovery string, ttl time.Duration, flags func(peer string) []string) *secured {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	c, err := cluster.Start(cluster.Config{
 		Peers: 3, Entries: 1_000_000, Algorithm: "relay", Discovery: discovery, Seed: 1, TTL: ttl, Dir: dir, Quiet: true, Flags: flags,
 	})

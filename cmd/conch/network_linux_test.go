@@ -13,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // ordinaryUser is the ID of the user and the group that run conch on the machines of a network.
@@ -45,7 +46,7 @@ func newNetwork(t *testing.T, size int) *network {
 	if err := exec.Command("unshare", "--net", "true").Run(); err != nil {
 		t.Skipf("network namespaces cannot be made here: %v", err)
 	}
-	n := &network{t: t, dir: shortTempDir(t)}
+	n := &network{t: t, dir: system.ShortDir(t)}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

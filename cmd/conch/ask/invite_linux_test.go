@@ -20,6 +20,7 @@ import (
 	"github.com/conchlock/conch/internal/credential"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/view"
 )
 
@@ -32,11 +33,7 @@ type founder struct {
 }
 
 func startFounder(t *testing.T) *founder {
-	dir, err := os.MkdirTemp("", "conch") // The path of a socket must be short.
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	addrs, err := loopback.Free(3)
 	if err != nil {
 		t.Fatal(err)

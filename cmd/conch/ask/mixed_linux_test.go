@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // releaseWithoutRights is the last release that knows no limited credentials.
@@ -38,11 +39,7 @@ type machine struct {
 
 // newMachines returns three machines with the same founding file.
 func newMachines(t *testing.T) (machines []*machine) {
-	dir, err := os.MkdirTemp("", "conch") // The path of a socket must be short.
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	addrs, err := loopback.Free(6)
 	if err != nil {
 		t.Fatal(err)

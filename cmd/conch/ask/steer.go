@@ -11,23 +11,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/label"
 	"github.com/conchlock/conch/view"
 )
 
 // steerOptions are the flags of conch ask and conch unlock.
 type steerOptions struct {
-	local   settings.Client
-	lock    string // the argument
-	request conch.Request
-	force   bool
-	json    bool
-	token   uint64
+	authorFlags
+	local settings.Client
+	lock  string // the argument
+	force bool
+	json  bool
+	token uint64
 }
 
 func (o *steerOptions) add(cmd *cobra.Command, reason string) {
@@ -49,7 +47,7 @@ func Ask() *cobra.Command {
 			"command a signal. In Go, see Hold.Asked.\n\n" +
 			"The exit code is 1 if nobody was asked, and 69 if no peer answers.",
 		Example: "  conch ask nightly-report --reason 'the disk is needed'",
-		Args:    cobra.MatchAll(oneLock(&o.lock), o.check),
+		Args:    cobra.MatchAll(oneLock(&o.lock), o.checkAuthor),
 		RunE:    o.local.Asking(o.runAsk),
 	}
 	o.add(cmd, "the reason, shown to the holder")
@@ -69,21 +67,13 @@ func Unlock() *cobra.Command {
 			"If the holder's peer is down, you do not need this command: the lease ends by itself.\n\n" +
 			"The exit code is 1 if no hold was ended, and 69 if no peer answers.",
 		Example: "  conch unlock --force nightly-report --reason 'it has hung since midnight'",
-		Args:    cobra.MatchAll(oneLock(&o.lock), o.check, o.checkForce),
+		Args:    cobra.MatchAll(oneLock(&o.lock), o.checkAuthor, o.checkForce),
 		RunE:    o.local.Asking(o.runUnlock),
 	}
 	o.add(cmd, "the reason, shown to the holder and recorded in the audit log")
 	cmd.Flags().BoolVar(&o.force, "force", false, "end the hold, whatever its program is doing")
 	cmd.Flags().Uint64Var(&o.token, "token", 0, "end only the hold with this token (default: the current hold)")
 	return cmd
-}
-
-// check finds what is wrong with the flags, and fills in who wants it.
-func (o *steerOptions) check(*cobra.Command, []string) error {
-	if o.request.By == "" {
-		o.request.By = label.UserAtHost()
-	}
-	return cmp.Or(algo.CheckText("--by", o.request.By), algo.CheckText("--reason", o.request.Reason))
 }
 
 // checkForce finds what is missing to end a hold.

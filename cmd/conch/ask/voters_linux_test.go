@@ -20,6 +20,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // estate is up to six real managed peers, a to f, that share one configuration.
@@ -33,12 +34,11 @@ type estate struct {
 }
 
 func newEstate(t *testing.T, ttl time.Duration, serf bool) *estate {
-	dir, err := os.MkdirTemp("", "conch") // The path of a socket is short.
-	addrs, busy := loopback.Free(12)
-	if err := errors.Join(err, busy); err != nil {
+	dir := system.ShortDir(t)
+	addrs, err := loopback.Free(12)
+	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	e := &estate{t, dir, ttl, addrs, serf, map[string]*child.Process{}}
 	t.Cleanup(func() {
 		for name, p := range e.peers {

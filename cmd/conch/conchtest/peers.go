@@ -11,17 +11,14 @@ import (
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // Alone starts a peer that is a cluster by itself, with more flags if need be, and returns
 // where it serves programs.
 func Alone(t *testing.T, flags ...string) (peer *child.Process, addr string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	addrs, err := loopback.Free(1)
 	if err != nil {
 		t.Fatal(err)
@@ -37,11 +34,7 @@ func Alone(t *testing.T, flags ...string) (peer *child.Process, addr string) {
 // Three starts 3 peers, a, b and c, which learn of each other as cluster.Config.Discovery says.
 func Three(t *testing.T, discovery string, ttl time.Duration) *cluster.Cluster {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	c, err := cluster.Start(cluster.Config{Peers: 3, Algorithm: "relay", Discovery: discovery, Seed: 1, TTL: ttl, Dir: dir})
 	if err != nil {
 		t.Fatal(err)
@@ -54,11 +47,7 @@ func Three(t *testing.T, discovery string, ttl time.Duration) *cluster.Cluster {
 // serves.
 func TwoOfThree(t *testing.T) (addr string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	addrs, err := loopback.Free(3)
 	if err != nil {
 		t.Fatal(err)

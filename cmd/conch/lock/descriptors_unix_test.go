@@ -17,17 +17,14 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // A peer whose file descriptors are used up goes on, keeps what its programs hold, and
 // takes new ones when there is room again.
 func TestDescriptorsUsedUp(t *testing.T) {
 	t.Parallel()
-	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(dir)
+	dir := system.ShortDir(t)
 	addrs, err := loopback.Free(1)
 	if err != nil {
 		t.Fatal(err)

@@ -237,10 +237,7 @@ type programInput struct {
 // watchInput reads an input to its end. The goroutine is left behind if the input stays open.
 func watchInput(from io.Reader) *programInput {
 	closed, end := context.WithCancel(context.Background())
-	in := &programInput{closed: closed}
-	if f, ok := from.(*os.File); ok {
-		in.terminal = show.IsTerminal(f)
-	}
+	in := &programInput{closed: closed, terminal: show.IsTerminal(from)}
 	go func() {
 		defer end()
 		lines := bufio.NewReader(plain.Reader(from))

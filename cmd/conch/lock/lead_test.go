@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 func TestLeadPause(t *testing.T) {
@@ -133,11 +134,7 @@ func TestLeader(t *testing.T) {
 func TestLeadWaitsForPeer(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
-	dir, err := os.MkdirTemp("", "conch") // The path of a socket has to be short.
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	alone := conchtest.Start(t, "unix:"+filepath.Join(dir, "never"), "lead", "x", "--", "true")
 
 	socket := filepath.Join(dir, "soon")

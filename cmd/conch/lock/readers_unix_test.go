@@ -13,16 +13,13 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // A peer goes on when whoever reads its log and its answers has ended.
 func TestPeerOutlivesItsReaders(t *testing.T) {
 	t.Parallel()
-	dir, err := os.MkdirTemp("", "conch")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(dir)
+	dir := system.ShortDir(t)
 	addrs, err := loopback.Free(1)
 	if err != nil {
 		t.Fatal(err)

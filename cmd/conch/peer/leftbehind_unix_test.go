@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // Programs may outlive the run that was killed also when the next run, which takes care of
@@ -21,11 +22,7 @@ func TestCrashOutlivesAStop(t *testing.T) {
 }
 
 func crashOutlivesAStop(t *testing.T, args ...string) {
-	dir, err := os.MkdirTemp("", "conch")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(dir)
+	dir := system.ShortDir(t)
 	addrs, err := loopback.Free(1)
 	if err != nil {
 		t.Fatal(err)

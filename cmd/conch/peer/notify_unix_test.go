@@ -13,17 +13,14 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // managerSocket is where a service manager would listen. The function returns the next
 // message to it.
 func managerSocket(t *testing.T) (path string, next func() string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	path = filepath.Join(dir, "notify")
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Net: "unixgram", Name: path})
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/system"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
@@ -29,9 +30,7 @@ func TestHoldOutlivesAStop(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	dir, err := os.MkdirTemp("", "conch") // A socket needs a short path.
-	must(err)
-	defer func() { _ = os.RemoveAll(dir) }()
+	dir := system.ShortDir(t)
 	addrs, err := loopback.Free(1)
 	must(err)
 	ctx, socket := t.Context(), filepath.Join(dir, "s")

@@ -72,7 +72,7 @@ func (f *Client) Config(addr string) (cfg client.Config, err error) {
 }
 
 // WarnTLS warns about TLS flags if the peer and all others are at Unix sockets. It must be
-// called before dial, which adds the defaults from the environment to the flags.
+// called before Dial, which adds the defaults from the environment to the flags.
 func (f *Client) WarnTLS(cmd *cobra.Command, others ...string) {
 	for _, addr := range append([]string{f.Addr}, others...) {
 		if addr == "" && f.credential.given() {

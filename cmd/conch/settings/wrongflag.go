@@ -27,8 +27,7 @@ func WrongFlag(flag, format string, args ...any) error {
 	return exit.With(exit.Misused, &FlagError{Flag: flag, What: fmt.Errorf(format, args...)})
 }
 
-// Problems are errors in the flags. Whoever runs a peer is told of the first,
-// conch config check of all.
+// Problems are errors in the flags, which are reported together.
 type Problems []error
 
 // Add notes one, as WrongFlag has it.

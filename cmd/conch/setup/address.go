@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
-	"os"
 	"strconv"
 	"strings"
 
@@ -46,7 +45,7 @@ func chooseHost(cmd *cobra.Command) (string, error) {
 		return "127.0.0.1", nil
 	case len(addrs) == 1:
 		return addrs[0].ip.String(), nil
-	case isTerminal(cmd.InOrStdin()) && show.IsTerminal(cmd.ErrOrStderr()):
+	case show.IsTerminal(cmd.InOrStdin()) && show.IsTerminal(cmd.ErrOrStderr()):
 		return askHost(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), addrs)
 	}
 	var list []string
@@ -78,10 +77,4 @@ func askHost(ctx context.Context, in io.Reader, out io.Writer, addrs []machineAd
 			}
 		}
 	}
-}
-
-// isTerminal reports whether somebody may type at an input.
-func isTerminal(in io.Reader) bool {
-	file, ok := in.(*os.File)
-	return ok && show.IsTerminal(file)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/join"
 	"github.com/conchlock/conch/internal/secret"
@@ -140,7 +141,7 @@ func takeInvitation(cmd *cobra.Command, args []string) (string, error) {
 	case file.Changed && file.Value.String() != "-":
 		text, err := settings.ReadInvitation(file.Value.String())
 		return text, badInvitation(err)
-	case len(args) == 0 && !file.Changed && isTerminal(cmd.InOrStdin()):
+	case len(args) == 0 && !file.Changed && show.IsTerminal(cmd.InOrStdin()):
 		return "", exit.Usage("give an invitation: conch join INVITATION, or conch join - to paste it. To get one, run conch invite at a member of the cluster")
 	case len(args) == 0 || args[0] == "-":
 		text, err := readSecret(cmd)
@@ -172,7 +173,7 @@ func badInvitation(err error) error {
 // readSecret reads an invitation from the standard input.
 func readSecret(cmd *cobra.Command) (text string, err error) {
 	ctx, in := cmd.Context(), cmd.InOrStdin()
-	if file, ok := in.(*os.File); ok && isTerminal(file) {
+	if file, ok := in.(*os.File); ok && show.IsTerminal(file) {
 		return settings.AskSecret(ctx, file, cmd.ErrOrStderr(), "Invitation: ", invite.Parse)
 	}
 	data, err := settings.UnlessInterrupted(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(in, secret.MaxText)) })

@@ -167,7 +167,7 @@ func unlessZero[T comparable](value T) string {
 }
 
 const (
-	// lastYear is when the certificates of members end.
+	// lastYear is when the certificates of members end, which means never (RFC 5280, 4.1.2.5).
 	lastYear = 9999
 	// certificateNotice is how long before the end of a certificate the status mentions it.
 	certificateNotice = 14 * 24 * time.Hour
@@ -204,7 +204,7 @@ func peersInBrief(out io.Writer, s *conch.Status, at time.Time) error {
 // until says until when the certificate of a peer is valid.
 func until(p *conch.PeerStatus) string {
 	switch {
-	case p.CertificateEnds.Year() >= 9999: // RFC 5280, 4.1.2.5
+	case p.CertificateEnds.Year() >= lastYear:
 		return "no expiry"
 	case !p.CertificateEnds.IsZero():
 		return p.CertificateEnds.Local().Format(time.DateOnly)

@@ -24,9 +24,9 @@ func Columns(out io.Writer) int {
 	return width
 }
 
-// IsTerminal says that somebody may sit there.
-func IsTerminal(out io.Writer) bool {
-	f, ok := out.(*os.File)
+// IsTerminal reports whether an input or an output is a terminal, where somebody may sit.
+func IsTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
