@@ -119,6 +119,10 @@ func TestInviteAndRevoke(t *testing.T) {
 	}
 	job = child.Start(t, child.Self("lock", "x", "--credential-file", file, "--", "sh", "-c", "echo inside; exec sleep 1000"))
 	job.Await("inside")
+	conchtest.Wait(t, "the lock's name to be completed", func() bool { // On a busy machine, completion gives up.
+		_, out, _ := runConch(t, "__complete", "why", "--credential-file", file, "")
+		return strings.HasPrefix(out, "x\n")
+	})
 	f.run("invite", "--revoke", "billing")
 	if job.Exits(exit.Lost); !strings.Contains(job.Err.String(), "revoked") {
 		t.Errorf("the job is not told why: %s", job.Err.String())

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"context"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,7 +17,11 @@ func CompleteLocks(cmd *cobra.Command, args []string, _ string) (names []string,
 		return nil, cobra.ShellCompDirectiveDefault
 	}
 	addr, _ := cmd.Flags().GetString("addr")
-	c, err := (&Client{Addr: addr, all: cmd.Flags()}).Dial()
+	file, _ := cmd.Flags().GetString("credential-file")
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() { // A terminal or a pipe would block.
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	c, err := (&Client{Addr: addr, credential: credentialFlag{file: file}, all: cmd.Flags()}).Dial()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
