@@ -215,13 +215,13 @@ func (l *leaver) losses() string {
 	}
 }
 
-// confirm asks whether the losses are wanted. Code is the exit code if nobody can be asked.
-func (o *leaveOptions) confirm(cmd *cobra.Command, losses string, code int) error {
-	if in, ok := cmd.InOrStdin().(*os.File); !o.yes && (!ok || !show.IsTerminal(in)) {
+// confirm says what may be lost, and asks unless yes is set. Code is the exit code if nobody can be asked.
+func confirm(cmd *cobra.Command, losses string, yes bool, code int) error {
+	if !yes && !show.IsTerminal(cmd.InOrStdin()) {
 		return exit.With(code, fmt.Errorf("nothing was changed: %s To go on, repeat the command with --yes", losses))
 	}
 	fmt.Fprintln(show.Fit(cmd.ErrOrStderr()), losses)
-	if o.yes {
+	if yes {
 		return nil
 	}
 	return askYes(cmd)
@@ -242,7 +242,7 @@ func askYes(cmd *cobra.Command) error {
 
 // abandon leaves by changing the state directory alone, if the user agrees and check then still passes.
 func (o *leaveOptions) abandon(cmd *cobra.Command, l leaver, code int, check func() error) error {
-	if err := o.confirm(cmd, l.losses(), code); err != nil {
+	if err := confirm(cmd, l.losses(), o.yes, code); err != nil {
 		return err
 	}
 	if err := check(); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,7 +13,6 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/age"
 )
 
@@ -119,13 +117,7 @@ func (o *pruneOptions) confirm(cmd *cobra.Command, count int) error {
 	} else {
 		losses += " A job that keeps its progress in a note will start over."
 	}
-	if in, ok := cmd.InOrStdin().(*os.File); !o.yes && (!ok || !show.IsTerminal(in)) {
-		return fmt.Errorf("nothing was changed: %s To go on, repeat the command with --yes", losses)
-	}
-	if _, err := fmt.Fprintln(show.Fit(cmd.ErrOrStderr()), losses); err != nil || o.yes {
-		return err
-	}
-	return askYes(cmd)
+	return confirm(cmd, losses, o.yes, exit.False)
 }
 
 // counted returns a text such as "3 notes".

@@ -2,13 +2,11 @@ package ask
 
 import (
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/view"
 )
 
@@ -27,20 +25,14 @@ func (o *changeOptions) vouch(cmd *cobra.Command, c *client.Client) error {
 		return nil
 	}
 	risk := risksOfVouching(&v, o.change.Move, o.change.Addr)
-	if o.yes {
-		fmt.Fprintln(show.Fit(cmd.ErrOrStderr()), risk)
-		return nil
+	if !o.yes { // Nobody is asked about a change that would be refused.
+		trial := o.change
+		trial.DryRun = true
+		if _, err := c.ChangeVoters(cmd.Context(), trial, o.request, nil); err != nil {
+			return changeFailed(cmd, c, err)
+		}
 	}
-	trial := o.change
-	trial.DryRun = true
-	if _, err := c.ChangeVoters(cmd.Context(), trial, o.request, nil); err != nil {
-		return changeFailed(cmd, c, err)
-	}
-	if in, ok := cmd.InOrStdin().(*os.File); !ok || !show.IsTerminal(in) {
-		return exit.With(exit.False, fmt.Errorf("nothing was changed: %s To go on, repeat the command with --yes", risk))
-	}
-	fmt.Fprintln(show.Fit(cmd.ErrOrStderr()), risk)
-	return askYes(cmd)
+	return confirm(cmd, risk, o.yes, exit.False)
 }
 
 // lacksMajority reports whether a member of a cluster from conch init has links to too few voters. One
