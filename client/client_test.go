@@ -3,7 +3,6 @@ package client_test
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
@@ -17,6 +16,7 @@ import (
 	"github.com/conchlock/conch/internal/service"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/mutextest"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // addresses returns free loopback addresses for so many peers.
@@ -53,21 +53,10 @@ func peersOf(t testing.TB, n int, ttl time.Duration) (list []*conch.Peer, addrs 
 	return list, addrs
 }
 
-// socketDir returns a folder for sockets, whose paths are short.
-func socketDir(t testing.TB) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "conch")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
-}
-
 // servePeer serves programs at a socket.
 func servePeer(t testing.TB, peer *conch.Peer) (addr string) {
 	t.Helper()
-	path := filepath.Join(socketDir(t), "s")
+	path := filepath.Join(system.ShortDir(t), "s")
 	l, err := inbound.ListenUnix(path)
 	if err != nil {
 		t.Fatal(err)

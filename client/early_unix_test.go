@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // A client that was made before the first conch init looks for the peer where that command puts it.
@@ -19,11 +20,7 @@ func TestClientBeforeInit(t *testing.T) {
 	if _, err := os.Stat(local.AddrFile); err == nil {
 		t.Skip("this machine has a default address")
 	}
-	home, err := os.MkdirTemp("", "conch") // The path of a socket must be short.
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(home)
+	home := system.ShortDir(t)
 	t.Setenv("HOME", home)
 	t.Setenv("XDG_RUNTIME_DIR", home)
 	t.Setenv(local.AddrEnv, "")

@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/view"
 )
 
@@ -176,7 +177,7 @@ func TestNew(t *testing.T) {
 	if _, err := client.New(client.Config{Addr: "here"}); err == nil {
 		t.Error("an address that is none is taken")
 	}
-	c := newClient(t, "unix:"+socketDir(t)+"/nobody")
+	c := newClient(t, "unix:"+system.ShortDir(t)+"/nobody")
 	calls := func(want error) {
 		t.Helper()
 		ctx := t.Context()

@@ -4,23 +4,19 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // olderPeer returns a client of a server that answers every call with a handler.
 func olderPeer(t *testing.T, handler http.Handler) *client.Client {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch") // The path of a socket must be short.
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	l, err := net.Listen("unix", filepath.Join(dir, "s"))
 	if err != nil {
 		t.Fatal(err)

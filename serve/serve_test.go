@@ -17,18 +17,18 @@ import (
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/serve"
 )
 
 // alone returns the configuration of a cluster of one, whose directory does not exist yet.
 func alone(t *testing.T) conch.Config {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch") // A socket's path is short.
-	addrs, busy := loopback.Free(1)
-	if err := errors.Join(err, busy); err != nil {
+	dir := system.ShortDir(t)
+	addrs, err := loopback.Free(1)
+	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	return conch.Config{Name: "a", Peers: conch.Peers{"a": addrs[0]}, Dir: filepath.Join(dir, "state"), TTL: time.Minute}
 }
 

@@ -14,11 +14,7 @@ import (
 // socketPath returns a path that is short enough for a socket, in a folder of its own.
 func socketPath(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	return filepath.Join(dir, "run", "s")
 }
 

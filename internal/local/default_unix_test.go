@@ -11,17 +11,14 @@ import (
 
 	"github.com/conchlock/conch/internal/state"
 	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // machine returns the paths of a file with the default address and of a user's own socket.
 // Neither exists yet.
 func machine(t *testing.T) (file, socket string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch") // The path of a socket must be short.
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	return filepath.Join(dir, "addr"), filepath.Join(dir, SocketName)
 }
 

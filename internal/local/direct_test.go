@@ -22,11 +22,7 @@ import (
 // listen answers each connection with a text, or with silence.
 func listen(t *testing.T, text string) (addr string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	path := filepath.Join(dir, "s")
 	l, err := net.Listen("unix", path)
 	if err != nil {

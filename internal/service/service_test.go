@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,6 +20,7 @@ import (
 	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/session"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/virtual"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -50,11 +50,7 @@ func joinWith(t testing.TB, cfg conch.Config) *conch.Peer {
 // serve serves a peer's calls at a unix socket. Before that, the server can be told more.
 func serve(t testing.TB, peer *conch.Peer, tell ...func(*Server)) (s *Server, path string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "conch") // a socket's path is short
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := system.ShortDir(t)
 	path = filepath.Join(dir, "s")
 	l, err := inbound.ListenUnix(path)
 	if err != nil {
