@@ -136,17 +136,17 @@ def _machine_id() -> str:
 
 def _is_own(directory: Path, machine: str) -> bool:
     """Report whether a member has this machine's ID and one of its IP addresses."""
+    keys = _read_keys(directory)
+    if keys.get("machine") != machine:
+        return False
     try:
-        keys = json.loads((directory / _KEYS).read_bytes())
-        if keys["machine"] != machine:
-            return False
-        host = host_and_port(keys["addr"])[0]
+        host = host_and_port(str(keys.get("addr")))[0]
         family, kind, _, _, place = socket.getaddrinfo(
             host, 0, type=socket.SOCK_DGRAM, flags=socket.AI_NUMERICHOST
         )[0]
         with socket.socket(family, kind) as probe:
             probe.bind(place)
-    except (OSError, ValueError, LookupError, TypeError, ConchError):
+    except (OSError, ValueError, ConchError):
         return False
     return True
 
