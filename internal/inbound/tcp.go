@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/local"
 	"github.com/conchlock/conch/internal/resolve"
-
-	"github.com/conchlock/conch/internal/fault"
 )
 
 // CheckTCP finds what is wrong with an address to serve programs at. Without certificates
