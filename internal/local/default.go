@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch/internal/plain"
 	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/words"
 )
 
 const (
@@ -43,7 +44,7 @@ func SetAddr(addr string) string {
 	if runtime.GOOS == "windows" { // PowerShell
 		return "$env:" + AddrEnv + "='" + strings.ReplaceAll(addr, "'", "''") + "'"
 	}
-	return "export " + AddrEnv + "=" + addr
+	return "export " + AddrEnv + "=" + words.ForShell(addr)
 }
 
 // defaultAddr returns the address in a file or, if there is none that this user may read, that

@@ -134,3 +134,9 @@ func TestOwnPeer(t *testing.T) {
 	t.Setenv("XDG_RUNTIME_DIR", home)
 	finds("after conch init", inHome)
 }
+
+func TestSetAddrQuotesForTheShell(t *testing.T) {
+	if got, want := SetAddr("unix:/my disk/conch.sock"), "export CONCH_ADDR='unix:/my disk/conch.sock'"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
