@@ -27,7 +27,8 @@ import (
 func TestPeriods(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
-	c := conchtest.Three(t, "", time.Second)
+	// If a busy machine stalls the peers for a whole lease, a job that has ended may run again.
+	c := conchtest.Three(t, "", conch.DefaultTTL)
 	dir, job := newJob(t)
 	var want strings.Builder
 	periods, killed := longtest.Rounds(3, 3, 9), 0
@@ -41,7 +42,10 @@ func TestPeriods(t *testing.T) {
 		var machines sync.WaitGroup
 		for _, p := range c.Peers {
 			machines.Go(func() { // cron would start it anew at the next time
-				for conchtest.StartLock(t, p.Addr(), "job", "--once", key, "--", job, about, p.Name).Wait() != 0 {
+				for code := -1; code != 0; {
+					r := conchtest.StartLock(t, p.Addr(), "job", "--once", key, "--", job, about, p.Name)
+					code = r.Wait()
+					t.Logf("period %d at %s: exit %d: %s", i, p.Name, code, r.Err.String())
 				}
 			})
 		}
