@@ -32,6 +32,13 @@ def test_lock_outlasts_overload(proxy, connect, name):
     assert len(proxy.seen("Acquire")) == 2
 
 
+def test_lock_outlasts_a_refused_connection(proxy, connect, name):
+    message = "the peer has too many open files, and takes no more connections from this client"
+    proxy.once("Acquire", lambda call: (429, {"code": "resource_exhausted", "message": message}))
+    connect(proxy.addr).lock(name, SOON).release()
+    assert len(proxy.seen("Acquire")) == 2
+
+
 def test_a_limit_is_a_refusal(proxy, connect, name):
     failure = {"type": "conch.v1.Failure", "value": base64.b64encode(b"\n\x08TOO_MANY").decode()}
     answer = {"code": "resource_exhausted", "message": "kept for others", "details": [failure]}

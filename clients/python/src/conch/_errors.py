@@ -26,7 +26,7 @@ class TooMany(ConchError):
 
 
 class NoConnection(TooMany):
-    """A peer has no room for another connection with TLS."""
+    """A peer has no room for another connection."""
 
 
 # These errors may pass when the client connects again.

@@ -29,11 +29,12 @@ _LAST_MESSAGE = 2
 _NAME, _OUTCOME = 1, 5  # the numbers of fields in failure.proto
 _OLDER = "the peer runs an older version of Conch, which cannot do that; upgrade it"
 _OTHER_PORT = "it is not the client port of a peer; use the peer's socket or its --serve address"
-_NO_ROOM = "the peer has too many open files, and takes no more connections from this client"
 
-# Constants of the protocol: released peers name a missing field or call only in these words.
+# Constants of the protocol: released peers name a missing field or call, and a refused
+# connection, only in these words.
 _UNKNOWN_FIELD = re.compile(r'unknown field "(\w+)"')
 _UNKNOWN_CALL = "not registered"
+_NO_ROOM = "the peer has too many open files, and takes no more connections from this client"
 # At a port for TLS, a peer that has no room for a connection sends the alert user_canceled.
 _NO_ROOM_ALERT, _NO_ROOM_REASON = b"\x15\x03\x03\x00\x02\x02\x5a", "TLSV1_ALERT_USER_CANCELLED"
 
@@ -245,6 +246,8 @@ def _decode(error: Message) -> ConchError:
     except ValueError:  # The code is enough to go on.
         failure = Fields(b"")
     message = error.get("message") or error["code"]
+    if error["code"] == NoConnection.code and message == _NO_ROOM:
+        return NoConnection(message)
     if error["code"] == "unimplemented" and message.endswith(_UNKNOWN_CALL):
         message = f"{_OLDER} ({message})"
     return refusal(error["code"], message, failure.text(_NAME) or None, failure.text(_OUTCOME))
