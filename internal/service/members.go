@@ -32,7 +32,7 @@ func (a *access) checkOwner(ctx context.Context) error {
 	name := c.identity().String()
 	a.keep(audit.Refusal{Who: name, What: "invite", Lock: "*"})
 	return connect.NewError(connect.CodePermissionDenied,
-		fmt.Sprintf("only root and the peer's own user may invite, revoke or remove, at the peer's socket, but not %s: %s", called(name), howToBeOwner()))
+		fmt.Sprintf("only root and the peer's own user may invite, revoke, remove or vouch for an address, at the peer's socket, but not %s: %s", called(name), howToBeOwner()))
 }
 
 // owns reports whether a user is root or the user of the peer.
