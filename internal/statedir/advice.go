@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"github.com/conchlock/conch/internal/words"
 )
 
 // Advice says which state the machine is in, and what makes it a member whose peer runs.
@@ -68,11 +69,11 @@ func (d Dir) adviseNew() string {
 	}
 	old := "DIR"
 	if len(strays) == 1 {
-		old = quote(strays[0].Path)
+		old = words.ForShell(strays[0].Path)
 	}
 	return fmt.Sprintf("this machine has no state under its host name, but %s. If that is this machine under an earlier name, run ln -s %s %s and repeat this command. "+
 		"Otherwise run %s to join a cluster, or conch init --dir %[3]s to start another one",
-		strings.Join(members, ", and "), old, quote(d.Path), d.Command("join INVITATION"))
+		strings.Join(members, ", and "), old, words.ForShell(d.Path), d.Command("join INVITATION"))
 }
 
 // Command returns the command line that runs a subcommand of conch for this directory.
@@ -85,17 +86,7 @@ func (d Dir) Command(args string) string {
 	case d.Path == "" || d.isDefault():
 		return "conch " + args
 	case args == "leave" || args == "invite": // They ask a peer.
-		return "CONCH_ADDR=" + quote("unix:"+filepath.Join(d.Path, filepath.Base(ServiceSocket))) + " conch " + args
+		return "CONCH_ADDR=" + words.ForShell("unix:"+filepath.Join(d.Path, filepath.Base(ServiceSocket))) + " conch " + args
 	}
-	return "conch " + args + " --dir " + quote(d.Path)
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./\\-]+$`)
-
-// quote makes a text one word for the shell.
-func quote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return "conch " + args + " --dir " + words.ForShell(d.Path)
 }

@@ -1,15 +1,16 @@
 package words
 
 import (
+	"path/filepath"
 	"strings"
 	"unicode"
 )
 
 // ForShell joins words into a command line that a shell splits in the same way. It quotes only the
-// words that need it.
+// words that need it, so a path stays as it is for the shells of Windows, too.
 func ForShell(words ...string) string {
 	special := func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !strings.ContainsRune("_@%+=:,./-", r)
+		return !unicode.IsLetter(r) && !unicode.IsNumber(r) && r != filepath.Separator && !strings.ContainsRune("_@%+=:,./-", r)
 	}
 	quoted := make([]string, len(words))
 	for i, word := range words {
