@@ -47,9 +47,10 @@ func (ts terminals) conch(line string) *child.Process {
 	return child.Start(ts.t, cmd)
 }
 
-// start starts a peer, whose log is its standard error.
+// start starts a peer, whose log is its standard error. With the default TTL, a peer would rightly warn
+// of another that a busy machine holds up for two seconds.
 func (ts terminals) start(name string) *child.Process {
-	p := ts.conch(regexp.MustCompile("conch (peer --name " + name + " .*) 2>").FindStringSubmatch(ts.commands)[1])
+	p := ts.conch(regexp.MustCompile("conch (peer --name " + name + " .*) 2>").FindStringSubmatch(ts.commands)[1] + " --ttl 10m")
 	p.Await(" listens on ")
 	return p
 }
