@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/lab/cluster"
 )
 
 // section is how a peer enters the critical section by itself.
@@ -88,19 +89,30 @@ func (o section) critical(ctx context.Context, name string, token conch.Token, w
 
 // stay spends the time inside. The peer whose enter line has the number linger
 // stays until its hold ends, so that whoever wants to kill it inside can take
-// the time.
+// the time. If that hold is lost first, later peers stay until the kill is done.
 func (o section) stay(ctx context.Context, work time.Duration) error {
 	if o.Linger > 0 {
 		text, err := os.ReadFile(o.File)
 		if err != nil {
 			return fmt.Errorf("critical section: %w", err)
 		}
-		if bytes.Count(text, []byte("enter ")) == o.Linger {
+		enters := bytes.Count(text, []byte("enter "))
+		if enters == o.Linger {
 			<-ctx.Done()
+		}
+		for enters > o.Linger && o.killIsDue() {
+			if !pause(ctx, 5*time.Millisecond) {
+				break
+			}
 		}
 	}
 	pause(ctx, work)
 	return nil
+}
+
+func (o section) killIsDue() bool {
+	_, err := os.Stat(o.File + cluster.KillDue)
+	return err == nil
 }
 
 // write appends one line to the shared file, in one write, so that lines of

@@ -4,11 +4,20 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/lab/check"
 )
+
+// KillDue is appended to the path of the shared file. A file of that name exists until the holder has
+// been killed, and keeps holders inside.
+const KillDue = ".kill"
+
+func (cfg *Config) killDue() string { return filepath.Join(cfg.Dir, check.SectionFile+KillDue) }
 
 // faults is what Run does to the peers: it kills one while it is inside, and then
 // others, at moments that the seed decides, never more than a minority at a time.
@@ -70,7 +79,7 @@ func (f *faults) look(s *stays) error {
 		f.active = now
 	}
 	if f.cfg.KillHolder > 0 && !f.crashed {
-		if s.enters == f.cfg.KillHolder && s.inside.name != "" {
+		if s.enters >= f.cfg.KillHolder && s.inside.name != "" {
 			return f.killHolder(s)
 		}
 		return nil // the others are killed later
@@ -122,7 +131,7 @@ func (f *faults) killHolder(s *stays) error {
 		f.say("the others wait for it: %s", f.waiting())
 	}
 	f.down = append(f.down, d)
-	return nil
+	return os.Remove(f.cfg.killDue())
 }
 
 // waiting says why nobody can take over.

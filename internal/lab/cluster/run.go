@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -19,6 +20,12 @@ const (
 // Run starts peers, does to them what the configuration says, and ends them when each has
 // made its entries. It tells on out who was killed, who came, and how it went on.
 func Run(ctx context.Context, cfg Config, out io.Writer) error {
+	if cfg.KillHolder > 0 {
+		if err := os.WriteFile(cfg.killDue(), nil, 0o644); err != nil {
+			return err
+		}
+		defer os.Remove(cfg.killDue())
+	}
 	c, err := Start(cfg)
 	if err != nil {
 		return err
