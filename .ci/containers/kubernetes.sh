@@ -22,7 +22,7 @@ start_prometheus() {
 	kubectl get secret conch-prometheus -o 'jsonpath={.data.conch\.pem}' | base64 -d >conch.pem
 	echo 'global: {scrape_interval: 5s}' >prometheus.yaml
 	block 'kubernetes: scrape' | sed -e "s,/etc/conch,$PWD," -e "s,namespaces: .*,namespaces: {names: [locks]}\n        kubeconfig_file: $KUBECONFIG," >>prometheus.yaml
-	prometheus --config.file prometheus.yaml --storage.tsdb.path data --web.listen-address 127.0.0.1:9090 >prometheus.log 2>&1 &
+	run_prometheus
 }
 
 # from_another_namespace runs the job with a copy of its secret.

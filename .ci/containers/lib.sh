@@ -62,6 +62,15 @@ use_podman() {
 	END
 }
 
+# run_prometheus starts Prometheus with prometheus.yaml, and waits until it answers.
+run_prometheus() {
+	prometheus --config.file prometheus.yaml --storage.tsdb.path data --web.listen-address 127.0.0.1:9090 >prometheus.log 2>&1 &
+	until ask up >/dev/null 2>&1; do
+		kill -0 $! 2>/dev/null || fail "$(command -v prometheus) has ended:"$'\n'"$(cat prometheus.log)"
+		sleep 1
+	done
+}
+
 # ask QUERY prints the result of a query of the Prometheus on this machine, as JSON.
 ask() { curl --silent --show-error --fail 127.0.0.1:9090/api/v1/query --data-urlencode "query=$1" | jq -c .data.result; }
 

@@ -33,7 +33,7 @@ start_prometheus() {
 	sed -E 's/(for: [0-9]+)m/\1s/; s/\[10m\]/[20s]/g; s/< 600/< 20/' "$root/packaging/monitoring/alerts.yaml" >alerts.yaml
 	manual 'prometheus: credential'
 	{ echo 'global: {scrape_interval: 1s, evaluation_interval: 1s}'; block 'prometheus: scrape'; } >prometheus.yaml
-	prometheus --config.file prometheus.yaml --storage.tsdb.path data --web.listen-address 127.0.0.1:9090 >prometheus.log 2>&1 &
+	run_prometheus
 	soon answers 3 'sum(conch_ready)'
 }
 

@@ -107,7 +107,7 @@ healthy
 ok 'grep ^admin /etc/conch/conch.toml; journalctl -u conch -o cat | grep 127.0.0.1:7430; conch jobs nightly-report --check'
 manual upgrade
 healthy
-ok 'apt remove conch; ! systemctl is-active conch; apt install ./conch_1.2.4_amd64.deb; systemctl is-enabled conch; systemctl start conch'
+ok 'apt remove conch; [ "$(systemctl is-active conch)" = inactive ]; apt install ./conch_1.2.4_amd64.deb; systemctl is-enabled conch; systemctl start conch'
 healthy
 
 echo '=== The service leaves without a majority, and runs a local cluster'
