@@ -4,16 +4,18 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"unsafe"
 
 	"golang.org/x/sys/windows"
 )
 
-// Restrict gives a file an access list that admits only this user, the system and administrators.
-// This process must have created the file, because an owner can always change the list.
+// Restrict gives a socket an access list that admits only this user, the system and administrators.
+// This process must have created the socket, because an owner can always change the list.
 func Restrict(path string) error {
 	descriptor, err := private()
 	if err != nil {
@@ -30,20 +32,46 @@ func Restrict(path string) error {
 	return nil
 }
 
+// Create creates and opens a file that does not exist yet. If perm admits no others, the file has the
+// list of [Restrict] from its first moment: a later change would not affect those who have opened it.
+func Create(path string, perm os.FileMode) (*os.File, error) {
+	if perm&0o007 != 0 {
+		return os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, perm)
+	}
+	name, attributes, err := privately(path)
+	if err == nil {
+		const access, share = windows.GENERIC_READ | windows.GENERIC_WRITE, windows.FILE_SHARE_READ | windows.FILE_SHARE_WRITE
+		const flags = windows.FILE_ATTRIBUTE_NORMAL | windows.FILE_FLAG_OPEN_REPARSE_POINT // A link counts as a file that exists.
+		var handle windows.Handle
+		if handle, err = windows.CreateFile(name, access, share, attributes, windows.CREATE_NEW, flags, 0); err == nil {
+			return os.NewFile(uintptr(handle), path), nil
+		}
+	}
+	return nil, &os.PathError{Op: "open", Path: path, Err: err}
+}
+
+// CreateTemp is like [Create], for a random name in a directory.
+func CreateTemp(dir, prefix string, perm os.FileMode) (*os.File, error) {
+	return Create(filepath.Join(dir, prefix+strconv.FormatUint(rand.Uint64(), 36)), perm)
+}
+
+// privately returns the arguments with which the system creates a private file or directory.
+func privately(path string) (*uint16, *windows.SecurityAttributes, error) {
+	name, badName := windows.UTF16PtrFromString(path)
+	descriptor, err := private()
+	attributes := &windows.SecurityAttributes{SecurityDescriptor: descriptor}
+	attributes.Length = uint32(unsafe.Sizeof(*attributes))
+	return name, attributes, cmp.Or(badName, err)
+}
+
 // MakeDir creates a state directory and its parents, unless it exists. From its first moment, a new
 // directory belongs to this user and has the list of [Restrict], which its files inherit. An existing
 // directory stays as it is.
 func MakeDir(dir string) error {
-	descriptor, err := private()
-	if err != nil {
-		return err
-	}
 	if err := os.MkdirAll(filepath.Dir(filepath.Clean(dir)), 0o755); err != nil {
 		return err
 	}
-	attributes := &windows.SecurityAttributes{SecurityDescriptor: descriptor}
-	attributes.Length = uint32(unsafe.Sizeof(*attributes))
-	name, err := windows.UTF16PtrFromString(dir)
+	name, attributes, err := privately(dir)
 	if err == nil {
 		err = windows.CreateDirectory(name, attributes)
 	}
@@ -56,7 +84,12 @@ func MakeDir(dir string) error {
 // Check returns an error unless a file belongs to this user, the system or administrators, and admits
 // nobody else.
 func Check(path string) error {
-	descriptor, err := windows.GetNamedSecurityInfo(path, windows.SE_FILE_OBJECT, windows.OWNER_SECURITY_INFORMATION|windows.DACL_SECURITY_INFORMATION)
+	f, err := os.Open(path) // It follows a junction, which has a list of its own.
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	descriptor, err := windows.GetSecurityInfo(windows.Handle(f.Fd()), windows.SE_FILE_OBJECT, windows.OWNER_SECURITY_INFORMATION|windows.DACL_SECURITY_INFORMATION)
 	if err == nil {
 		err = check(descriptor)
 	}

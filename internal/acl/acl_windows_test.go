@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -72,5 +73,24 @@ func TestFilesInherit(t *testing.T) {
 		d, err := windows.GetNamedSecurityInfo(filepath.Join(dir, name), windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
 		must(t, err)
 		wantPrivate(t, d)
+	}
+}
+
+func TestCreateInSharedDirectory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "shared")
+	name, attributes, err := privately(dir)
+	must(t, err)
+	attributes.SecurityDescriptor, err = windows.SecurityDescriptorFromString("D:(A;OICI;FA;;;WD)")
+	must(t, err)
+	must(t, windows.CreateDirectory(name, attributes))
+	if must(t, MakeDir(dir)); Check(dir) == nil {
+		t.Error("a directory for everybody passes for private")
+	}
+	f, err := CreateTemp(dir, "key", 0o600)
+	must(t, err)
+	defer f.Close()
+	must(t, Check(f.Name()))
+	if _, err := Create(f.Name(), 0o600); !errors.Is(err, os.ErrExist) {
+		t.Errorf("creating the file again: %v", err)
 	}
 }

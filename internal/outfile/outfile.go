@@ -53,14 +53,11 @@ func Create(path string, perm fs.FileMode) (*File, error) {
 		}
 		return &File{file: file}, nil
 	}
-	temp, err := os.CreateTemp(dirOf(target), ".conch-*")
+	temp, err := acl.CreateTemp(dirOf(target), ".conch-", perm)
 	if err != nil {
 		return nil, err
 	}
 	_ = temp.Chmod(perm) // Some file systems have no permissions. The file starts with the narrowest.
-	if perm&0o007 == 0 {
-		_ = acl.Restrict(temp.Name()) // Some have no access lists either.
-	}
 	return &File{file: temp, target: target}, nil
 }
 

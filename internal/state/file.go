@@ -56,7 +56,7 @@ func openFile(dir string) (*file, error) {
 // makeFile makes an empty database, whole or not at all: if the disk is full, the next
 // start finds no half of one.
 func makeFile(path string) error {
-	temp, err := os.CreateTemp(filepath.Dir(path), File+".")
+	temp, err := acl.CreateTemp(filepath.Dir(path), File+".", 0o600)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,6 @@ func makeFile(path string) error {
 	if err := temp.Close(); err != nil {
 		return err
 	}
-	_ = acl.Restrict(temp.Name()) // Some file systems have no access lists, as some have no modes.
 	db, err := bbolt.Open(temp.Name(), 0o600, nil)
 	if err != nil {
 		return err

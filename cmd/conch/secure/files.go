@@ -55,12 +55,9 @@ func write(cert string, files certs.Files, replace bool) error {
 
 // create writes a file that is not there yet, all or nothing.
 func create(path string, text []byte, mode os.FileMode) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
+	f, err := acl.Create(path, mode)
 	if err != nil {
 		return err
-	}
-	if mode&0o007 == 0 {
-		_ = acl.Restrict(path) // Some file systems have no access lists, as some have no modes.
 	}
 	_, err = f.Write(text)
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
