@@ -44,10 +44,10 @@
 //
 // # Windows
 //
-// The command runs in a job object, which none of its descendants can leave. The system ends the
-// job if we are killed, the keeper does if we are suspended, and we do if the keeper is killed. There are
-// no signals: a job that must end is killed at once, whatever Spec.KillAfter says. Ctrl-C reaches
-// the command through the console.
+// The command runs in a job object, which its descendants cannot leave, unless a program from the
+// Microsoft Store starts them. The system ends the job if we are killed, the keeper does if we are
+// suspended, and we do if the keeper is killed. There are no signals: a job that must end is killed
+// at once, whatever Spec.KillAfter says. Ctrl-C reaches the command through the console.
 package command
 
 import (

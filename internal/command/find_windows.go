@@ -44,6 +44,12 @@ func (c *Command) isBatch() bool {
 	return strings.EqualFold(ext, ".bat") || strings.EqualFold(ext, ".cmd")
 }
 
+// isPackaged reports whether the program is from the Microsoft Store. Windows may start the children of
+// such a program outside our job.
+func (c *Command) isPackaged() bool {
+	return strings.Contains(strings.ToLower(filepath.ToSlash(c.path)), "/windowsapps/")
+}
+
 // commandLine returns the program to start, and its arguments as the one string that it gets.
 func (c *Command) commandLine() (program, line string, err error) {
 	argv := c.argv

@@ -187,6 +187,6 @@ func (j job) end(gone bool) {
 
 // newJob returns a job, and what names it in the environment.
 func newJob(now time.Time) (job, string) {
-	name, entry := nameJob(now)
+	name, entry := nameJob(now.UnixNano())
 	return job{Runner: os.Getpid(), Name: name}, entry
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"time"
 )
 
 // jobEnv names a job in the environment of all its processes, a word for each run
@@ -17,8 +16,8 @@ const maxAround = 64
 
 // nameJob returns the name of a new job, which is our process ID, a dot and a number. It also
 // returns the entry for the job's environment.
-func nameJob(now time.Time) (name, entry string) {
-	name = fmt.Sprintf("%d.%d", os.Getpid(), now.UnixNano())
+func nameJob(number int64) (name, entry string) {
+	name = fmt.Sprintf("%d.%d", os.Getpid(), number)
 	around := strings.Fields(os.Getenv(jobEnv))
 	return name, jobEnv + "=" + strings.Join(append(around[max(0, len(around)-maxAround+1):], name), " ")
 }

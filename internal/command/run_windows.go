@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/signal"
 	"sync"
@@ -44,7 +45,7 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	signal.Notify(r.signals, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(r.signals)
 	r.spec.Listening()
-	name, entry := nameJob(time.Now())
+	name, entry := nameJob(rand.Int64()) // Whoever could guess the name could create the job first.
 	var err error
 	if r.job, err = newJob(name); err != nil {
 		return notStarted(c, err)
@@ -52,7 +53,10 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	defer r.job.close()
 	defer r.warnings.Wait()
 	if r.keeper, err = startKeeper(c.spec.Keeper, name); err != nil {
-		r.warn(fmt.Sprintf("if this process is suspended, the command will not be ended: %v", err))
+		return Result{Code: 126, Err: &StartError{Name: c.argv[0], Code: 126, Err: fmt.Errorf("cannot start its keeper: %w", err)}}
+	}
+	if c.isPackaged() {
+		r.warn(c.argv[0] + " is from the Microsoft Store, so the processes that it starts may outlive the lock; install it in another way")
 	}
 	defer r.keeper.end()
 	p, err := r.job.start(c, append([]string{entry}, env...))
@@ -78,6 +82,9 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 		r.timeUp = time.Now().Add(c.spec.MaxTime)
 	}
 	r.loop(ctx, exit)
+	if r.unkept && r.result.Code == 0 { // The command had ended, but not what it had left in the background.
+		r.result.Code = killedCode
+	}
 	r.result.Told = r.result.Told || len(r.signals) > 0
 	return r.result
 }

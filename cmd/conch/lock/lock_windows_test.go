@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -91,7 +92,10 @@ func started(pid uint32) int64 {
 func TestCommandsOnWindows(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	batch := filepath.Join(t.TempDir(), "a job.cmd")
+	batch, packaged := filepath.Join(t.TempDir(), "a job.cmd"), filepath.Join(t.TempDir(), "WindowsApps", "app.cmd")
+	if err := errors.Join(os.Mkdir(filepath.Dir(packaged), 0o700), os.WriteFile(packaged, []byte("@exit 0\r\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
 	if err := os.WriteFile(batch, []byte("@echo %1 %2\r\n@exit 3\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -106,6 +110,7 @@ func TestCommandsOnWindows(t *testing.T) {
 		{"lock x --shell", []string{`echo "%CONCH_LOCK% y"& exit 4`}, 4, `"x y"`},
 		{"lock x", []string{batch, "one", "two three"}, 3, `one "two three"`},
 		{"lock x", []string{batch, "100%"}, 126, "a batch file cannot be given"},
+		{"lock x", []string{packaged}, 0, "is from the Microsoft Store"},
 		{"lock x", []string{"no-such-program"}, 127, "not found"},
 		{"lock x --on-ask TERM", role("exit", "0"), exit.Misused, "no signals on Windows"},
 		{"lock x --kill-after 1s", role("exit", "0"), 0, "--kill-after is ignored"},
@@ -166,16 +171,22 @@ func TestNoOverlapOnWindows(t *testing.T) {
 func TestKeeperKilledOnWindows(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	r := start(t, addr, "lock x", role(append([]string{"both"}, role("stay")...)...)...)
-	pids := []string{r.Line(), r.Line()}
-	job := []process{open(t, pids[0]), open(t, pids[1])}
-	if err := windows.TerminateProcess(windows.Handle(keeperOf(t, r.Process.Pid, pids...)), 1); err != nil {
-		t.Fatal(err)
+	for _, command := range [][]string{role("stay"), role(append([]string{"start"}, role("stay")...)...)} {
+		r := start(t, addr, "lock x --once k", command...)
+		pid := r.Line()
+		worker := open(t, pid)
+		if slices.Contains(command, "start") {
+			r.Await("left in the background by the command")
+		}
+		if err := windows.TerminateProcess(windows.Handle(keeperOf(t, r.Process.Pid, pid)), 1); err != nil {
+			t.Fatal(err)
+		}
+		r.Await("the command was killed, because its keeper has ended")
+		if r.Exits(137); !worker.ended() {
+			t.Errorf("%q still runs", command)
+		}
 	}
-	r.Await("the command was killed, because its keeper has ended")
-	if r.Exits(137); !job[0].ended() || !job[1].ended() {
-		t.Error("the job still runs")
-	}
+	start(t, addr, "lock x --once k", role("exit", "7")...).Exits(7) // Neither run counts as done.
 }
 
 func TestLeftBehindOnWindows(t *testing.T) {
