@@ -68,7 +68,7 @@ func expectedStarts(t *testing.T, line string, zone *time.Location, from, until 
 	return slices.CompactFunc(starts, time.Time.Equal)
 }
 
-// Two machines start each line, for ten years in ten zones. Each start has exactly one run, and the
+// Two machines start each line, for up to ten years in ten zones. Each start has exactly one run, and the
 // job is overdue only if the next start does not come.
 func TestTenYearsOfCron(t *testing.T) {
 	zones := []string{
@@ -82,7 +82,7 @@ func TestTenYearsOfCron(t *testing.T) {
 			t.Fatal(err)
 		}
 		for line := range strings.SplitSeq(crontab, "\n") {
-			checkStarts(newLock(t), line, zone, expectedStarts(t, line, zone, from, from.AddDate(longtest.Pick(1, 10, 10), 0, 0)))
+			checkStarts(newLock(t), line, zone, expectedStarts(t, line, zone, from, from.AddDate(longtest.Pick(1, 2, 10), 0, 0)))
 		}
 	}
 }
