@@ -11,4 +11,5 @@ mount -t binfmt_misc none /proc/sys/fs/binfmt_misc
 magic='\x7fELF\x02\x01\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\xb7\x00'
 mask='\xff\xff\xff\xff\xff\xff\xff\x00\xff\xff\xff\xff\xff\xff\xff\xff\xfe\xff\xff\xff'
 printf %s ":aarch64:M::$magic:$mask:$(command -v qemu-aarch64):P" >/proc/sys/fs/binfmt_misc/register
+export QEMU_CPU=neoverse-n1 # Tests recognize qemu by this variable.
 unshare --user --map-user=1000 --map-group=1000 "$@"

@@ -20,6 +20,7 @@
 //
 // On Linux the process becomes a subreaper: whatever leaves the command's group, by
 // setsid or a double fork, is found as a descendant. Elsewhere only the group is.
+// Under qemu-user, which has no subreapers, orphans are found as the keeper finds them.
 // Not found are processes that others start on the command's behalf (cron, at,
 // systemd-run, docker, a server that was asked to). What runs as another user
 // (sudo) cannot be killed by us; it gets what the terminal sends, and is in

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // session is an interactive shell at a terminal, and what the terminal shows.
@@ -178,6 +180,7 @@ func (s *session) stop(command string) {
 // TestStopTyped: Ctrl-Z stops the job, which the shell sees; fg and bg continue
 // it. So it is with one inside another, and beside others in a pipeline or a script.
 func TestStopTyped(t *testing.T) {
+	system.SkipUnderQemu(t, noOwnGroup)
 	for name, run := range map[string]string{
 		"one": "$run cat", "nested": "$run $run cat", "in a pipeline": "$run cat | cat",
 		"last of a pipeline": ": | $run sh -c 'exec cat /dev/tty' cat", "in a script": "bash " + script(t, "$run cat; exit $?") + " cat",
@@ -228,6 +231,7 @@ func TestStartedInBackground(t *testing.T) {
 // TestBackground: what runs on in the background does so, and is interrupted when
 // it is in the foreground again.
 func TestBackground(t *testing.T) {
+	system.SkipUnderQemu(t, noOwnGroup)
 	s := startShell(t, "COMMAND_TTL=60s")
 	s.typed("$run sleep 1000\n")
 	eventually(t, "the command has the terminal", func() bool { return s.foreground() == "sleep" })
@@ -252,6 +256,7 @@ func TestBackground(t *testing.T) {
 // never continued, nor one whose hold has ended otherwise, however long its lease.
 // What left its group does not run meanwhile either.
 func TestStoppedTooLong(t *testing.T) {
+	system.SkipUnderQemu(t, noOwnGroup)
 	t.Parallel()
 	for _, ttl := range []string{"1500ms", "60s"} {
 		t.Run(ttl, func(t *testing.T) { stoppedTooLong(t, ttl) })
@@ -311,3 +316,9 @@ func TestScript(t *testing.T) {
 	s.expect("script\r\n")
 	s.expect("code=3\r\n")
 }
+
+// What qemu-user lacks for job control.
+const (
+	noOwnGroup  = "it shows a process neither its own group nor its session in /proc"
+	noSubreaper = "it has no subreapers, without which a command cannot share its caller's group"
+)

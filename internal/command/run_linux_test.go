@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // TestExitCodes passes them on.
@@ -124,6 +125,7 @@ func TestSignals(t *testing.T) {
 
 // TestIgnored leaves what our caller ignores ignored, as nohup wants it.
 func TestIgnored(t *testing.T) {
+	system.SkipUnderQemu(t, "it does not pass ignored signals on to a new program")
 	cmd := exec.Command("sh", "-c", `trap '' HUP; exec "$@"`, "sh", executablePath(t), "sh", "-c", `kill -HUP $PPID; kill -HUP $$; echo alive`)
 	r := startFrom(t, cmd, []string{"COMMAND_ROLE=run"})
 	r.expect(1, "alive")
@@ -277,7 +279,7 @@ func TestWarningBlocks(t *testing.T) {
 	r := startRun(t, []string{"COMMAND_TTL=3s", "COMMAND_PAGER=yes"}, "sh", "-c", `sleep 1000 & exit 3`)
 	r.warning()
 	r.order("stay")
-	eventually(t, "what was left behind has ended", func() bool { return len(family(r.Process.Pid, func(process) bool { return true })) == 0 })
+	eventually(t, "what was left behind has ended", func() bool { return len(family(func(p process) bool { return p.parent == r.Process.Pid })) == 0 })
 	r.order("heard")
 	r.inTime(r.wait())
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // script writes a script and returns its path.
@@ -43,6 +45,7 @@ func leads(t *testing.T, pid int) {
 // TestInFront: wherever the command line puts it, the command is in the foreground of
 // its terminal, as programs ask before they show how far they are or want a password.
 func TestInFront(t *testing.T) {
+	system.SkipUnderQemu(t, noSubreaper)
 	t.Parallel()
 	s := startShell(t)
 	front := script(t, `read -r _ _ _ _ group _ _ front _ </proc/$$/stat; [ $group = $front ] && echo "in fro""nt" || echo "be""hind"`)
@@ -70,6 +73,7 @@ const echoLines = `line=; while :; do read -t 0.2 -r x; s=$?; line+=$x; [ $s = 0
 // TestSignalsInScript: beside others, too, the command gets each signal once, whether it
 // was typed or sent to the runner, and reads the terminal.
 func TestSignalsInScript(t *testing.T) {
+	system.SkipUnderQemu(t, noSubreaper)
 	t.Parallel()
 	command := script(t, `trap "echo INT" INT; trap "exit 5" TERM; echo runner=$PPID; `+echoLines+` </dev/tty`)
 	for name, line := range map[string]string{
@@ -122,6 +126,7 @@ func TestTypedInPipeline(t *testing.T) {
 // TestLoopInterrupted: one Ctrl-C ends a loop in a script, also when the command has read
 // the terminal.
 func TestLoopInterrupted(t *testing.T) {
+	system.SkipUnderQemu(t, noSubreaper)
 	t.Parallel()
 	s := startShell(t, "COMMAND_DIE=yes")
 	s.typed("bash " + script(t, `for i in 1 2; do $run bash -c 'read -r x; echo "got $x"; exec sleep 1000'; done; echo went on`) + "\n")
@@ -134,6 +139,7 @@ func TestLoopInterrupted(t *testing.T) {
 // TestShellInPipeline: an interactive shell makes a group of its own, and is continued all
 // the same.
 func TestShellInPipeline(t *testing.T) {
+	system.SkipUnderQemu(t, noSubreaper)
 	t.Parallel()
 	s := startShell(t, "COMMAND_TTL=60s")
 	s.typed("$run bash --norc -ic 'suspend; echo al\"\"ive' | cat\n")
@@ -148,6 +154,7 @@ func TestShellInPipeline(t *testing.T) {
 // TestStopTypedWithoutJobControl: where no shell could continue a script, as in a
 // container, Ctrl-Z stops neither the script nor its command, nor one inside another.
 func TestStopTypedWithoutJobControl(t *testing.T) {
+	system.SkipUnderQemu(t, noSubreaper)
 	t.Parallel()
 	for _, run := range []string{"$run", "$run $run", "$run bash " + script(t, `$run "$@"; exit $?`)} {
 		s := startShell(t, "COMMAND_TTL=60s")
@@ -165,6 +172,7 @@ func TestStopTypedWithoutJobControl(t *testing.T) {
 // TestOthersInScript: whatever ends the command, and all that it has started, leaves the
 // others of the script alone.
 func TestOthersInScript(t *testing.T) {
+	system.SkipUnderQemu(t, noSubreaper)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		ends bool // the hold

@@ -37,6 +37,13 @@ func attributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: unix.SIGKILL}
 }
 
+// canAdopt reports whether the system has subreapers, which qemu-user lacks. Without them an orphan
+// may have any parent, and is known only by its group and its environment.
+func canAdopt() bool {
+	var on int32
+	return unix.Prctl(unix.PR_GET_CHILD_SUBREAPER, uintptr(unsafe.Pointer(&on)), 0, 0, 0) == nil
+}
+
 // adopt opens a tree before the command is started.
 func adopt() *tree {
 	t := &tree{strangers: make(map[int]bool)}
@@ -75,17 +82,24 @@ func (t *tree) again(now time.Time) time.Time {
 // survey returns who of the command's processes lives. It is no snapshot: who
 // forks and ends meanwhile may be missed, and is found when looked for again.
 func (t *tree) survey() []process {
-	return family(os.Getpid(), func(p process) bool { return !t.strangers[p.pid] && p.pid != t.keeper.pid })
+	self := os.Getpid()
+	return family(func(p process) bool {
+		if p.parent == self {
+			return !t.strangers[p.pid] && p.pid != t.keeper.pid
+		}
+		return !t.adopts && t.keeper.job.has(p)
+	})
 }
 
 // survey returns who of the job lives. They are our siblings, and what descends from
 // them: children of the runner, or of whoever has taken them, and us, from it.
 func (j job) survey(parent int) []process {
-	self := os.Getpid()
-	return family(parent, func(p process) bool {
-		return p.pid != self && (j.Group != 0 && p.group == j.Group || j.named(p.pid))
-	})
+	self, anyParent := os.Getpid(), !canAdopt()
+	return family(func(p process) bool { return (p.parent == parent || anyParent) && p.pid != self && j.has(p) })
 }
+
+// has reports whether a process is in the job's group, or has the job in its environment.
+func (j job) has(p process) bool { return j.Group != 0 && p.group == j.Group || j.named(p.pid) }
 
 // named says that a process has the job in its environment.
 func (j job) named(pid int) bool {
@@ -98,17 +112,19 @@ func (j job) named(pid int) bool {
 	return false
 }
 
-// family returns the living among the children of parent that belong to it, and
-// among all that descend from these.
-func family(parent int, belongs func(process) bool) []process {
+// family returns the living among the processes that belong, and among all that descend from these.
+func family(belongs func(process) bool) []process {
 	all := processes()
 	children := make(map[int][]int, len(all))
+	var queue []int
 	for i, p := range all {
 		children[p.parent] = append(children[p.parent], i)
+		if belongs(p) {
+			queue = append(queue, i)
+		}
 	}
 	var found []process
 	seen := make(map[int]bool)
-	queue := slices.DeleteFunc(children[parent], func(i int) bool { return !belongs(all[i]) })
 	for ; len(queue) > 0; queue = queue[1:] {
 		p := all[queue[0]]
 		if seen[p.pid] {
@@ -204,8 +220,12 @@ func parseStat(line []byte) (p process, ok bool) {
 	return p, true
 }
 
-// leftBy reports false, because a runner adopts what its command has left behind.
-func leftBy(int, []int) bool { return false }
+// leftBy reports whether this process is an orphan that a runner waits for without having adopted it.
+func leftBy(runner int, _ []int) bool {
+	return !canAdopt() && slices.ContainsFunc(strings.Fields(os.Getenv(jobEnv)), func(name string) bool {
+		return strings.HasPrefix(name, strconv.Itoa(runner)+".")
+	})
+}
 
 // jobControl says that somebody is there who continues the group when it stops, and that
 // he waits for us to stop with it. As the system has it, that is a parent of a member

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -37,6 +38,12 @@ func diedOf(t *testing.T, r *child.Process, sig syscall.Signal) bool {
 	return endedBy(t, r) == sig
 }
 
+// complaints returns the standard error, without the line that qemu-user adds after SIGQUIT.
+func complaints(r *child.Process) string {
+	text, _, _ := strings.Cut(r.Err.String(), "qemu: uncaught target signal")
+	return text
+}
+
 // A signal that is sent to conch lock and ends its command ends conch lock, so that shells,
 // make and xargs see it. What ends the command alone is an exit code.
 func TestLockDiesOfTheSignal(t *testing.T) {
@@ -45,7 +52,7 @@ func TestLockDiesOfTheSignal(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1} {
 		r, _ := conchtest.Holding(t, addr)
 		r.Process.Signal(sig)
-		if !diedOf(t, r, sig) || r.Err.Len() > 0 {
+		if !diedOf(t, r, sig) || complaints(r) != "" {
 			t.Errorf("%v ends the command, and conch lock ends with %v: %s", sig, r.ProcessState, r.Err.String())
 		}
 	}
@@ -67,7 +74,7 @@ func TestLockSignaledWhileWaiting(t *testing.T) {
 		conchtest.Wait(t, "it to be in the queue", func() bool { return queue(t, addr) == 1 })
 		r.Process.Signal(sig)
 		r.Process.Signal(sig)
-		if !diedOf(t, r, sig) || r.Err.String() != "conch: interrupted while waiting for lock \"x\"\n" {
+		if !diedOf(t, r, sig) || complaints(r) != "conch: interrupted while waiting for lock \"x\"\n" {
 			t.Errorf("%v ends it with %v: %s", sig, r.ProcessState, r.Err.String())
 		}
 		if n := queue(t, addr); n != 0 {
@@ -79,10 +86,10 @@ func TestLockSignaledWhileWaiting(t *testing.T) {
 // queue returns how many wait for x.
 func queue(t *testing.T, addr string) int {
 	t.Helper()
-	_, out, complaints := runConch(t, "why", "x", "--json", "--addr", addr)
+	_, out, stderr := runConch(t, "why", "x", "--json", "--addr", addr)
 	var v view.View
 	if err := json.Unmarshal([]byte(out), &v); err != nil {
-		t.Fatalf("%v: %s%s", err, out, complaints)
+		t.Fatalf("%v: %s%s", err, out, stderr)
 	}
 	return len(v.Lock("x").Waiters)
 }

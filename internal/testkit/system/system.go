@@ -33,6 +33,17 @@ func SkipUnderWine(t testing.TB, reason string) {
 	}
 }
 
+// Qemu reports whether the test runs under qemu-user, for which .ci/systems/arm64.sh sets the variable.
+func Qemu() bool { return os.Getenv("QEMU_CPU") != "" }
+
+// SkipUnderQemu skips a test where qemu-user differs from Linux.
+func SkipUnderQemu(t testing.TB, reason string) {
+	t.Helper()
+	if Qemu() {
+		t.Skip("not under qemu-user: " + reason)
+	}
+}
+
 // Symlink creates a symbolic link. It skips the test where that is a privilege, or impossible.
 func Symlink(t testing.TB, target, link string) {
 	t.Helper()
