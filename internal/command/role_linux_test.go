@@ -224,7 +224,8 @@ func roleEcho(first bool) int {
 func holdings() string {
 	var fds []string
 	for i := range 64 {
-		if to, err := os.Readlink(fmt.Sprintf("/proc/self/fd/%d", i)); err == nil {
+		// The C library opens that file for a moment in a new thread.
+		if to, err := os.Readlink(fmt.Sprintf("/proc/self/fd/%d", i)); err == nil && to != "/sys/devices/system/cpu/online" {
 			fds = append(fds, fmt.Sprintf("%d %s", i, to))
 		}
 	}

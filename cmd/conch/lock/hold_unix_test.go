@@ -155,7 +155,12 @@ func TestHoldWithBadOutput(t *testing.T) {
 	t.Run("blocked, and the input closes", func(t *testing.T) {
 		t.Parallel()
 		_, w := fullPipe(t)
-		hangUp(start(t, w, "x"), exit.OK)
+		p := start(t, w, "x")
+		conchtest.Wait(t, "the lock to be taken", func() bool { // A request does not long outlive the input.
+			code, _, _ := runConch(t, "leader", "x", "--addr", addr)
+			return code == exit.OK
+		})
+		hangUp(p, exit.OK)
 		expectTaken(t, addr, "x", false)
 	})
 	t.Run("blocked, and the hold ends", func(t *testing.T) {
