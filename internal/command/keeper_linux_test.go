@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // startRelatives starts one process of each kind that a job can have: in the command's group
@@ -100,6 +102,19 @@ func TestRunnerStopped(t *testing.T) {
 	}
 	r.signal(unix.SIGCONT)
 	if got := r.wait(); got.Code != 137 || !got.Lost {
+		t.Errorf("%+v", got)
+	}
+}
+
+// A job of which the keeper has killed a part has not run to its end, although its command has.
+func TestRunnerStoppedAfterCommand(t *testing.T) {
+	system.SkipUnderQemu(t, "it has no subreapers, without which nobody learns how an orphan has ended")
+	t.Parallel()
+	r := startRun(t, []string{"COMMAND_TTL=1s"}, "sh", "-c", "sleep 1000 & echo $!; kill -STOP $PPID")
+	worker := r.pid()
+	eventually(t, "the worker is dead", func() bool { return state(worker) == 0 || state(worker) == 'Z' })
+	r.signal(unix.SIGCONT)
+	if got := r.wait(); !got.Lost {
 		t.Errorf("%+v", got)
 	}
 }

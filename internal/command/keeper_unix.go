@@ -26,6 +26,7 @@ type keeper struct {
 	news  *os.File // the keeper's stdin; when it ends, the runner is gone
 	again time.Time
 	job   job
+	late  bool // A keeper has passed its time before it was told another, or before it ended.
 }
 
 // job is what a keeper has to know, each time as a line of JSON.
@@ -85,6 +86,7 @@ func (k *keeper) end() {
 // gone notes that the process has ended.
 func (k *keeper) gone() {
 	k.news.Close()
+	k.late = k.due()
 	k.pid, k.again = 0, time.Time{}
 }
 
@@ -94,6 +96,7 @@ func (k *keeper) tell(now, deadline time.Time, margin time.Duration) time.Time {
 	if k.pid == 0 || now.Before(k.again) {
 		return k.again
 	}
+	before := k.job.Until
 	k.job.Until, k.again = 0, now.Add(time.Hour)
 	if !deadline.IsZero() {
 		// Its timers may be as slow as ours, and we come first.
@@ -108,14 +111,18 @@ func (k *keeper) tell(now, deadline time.Time, margin time.Duration) time.Time {
 			return true // never wait for a keeper that does not read
 		})
 	}
+	k.late = k.late || passed(before)
 	return k.again
 }
 
 // due says that the keeper was told nothing for so long that it has killed everybody:
 // we were stopped.
 func (k *keeper) due() bool {
-	return k.pid != 0 && k.job.Until != 0 && monotonic() >= k.job.Until
+	return k.late || k.pid != 0 && passed(k.job.Until)
 }
+
+// passed reports whether the time of [job.Until] has come.
+func passed(until int64) bool { return until != 0 && monotonic() >= until }
 
 // Keep is the keeper's process: a program calls it when it is started with
 // [Spec.Keeper]. It returns when the runner is gone, and the job with it; an error says

@@ -41,6 +41,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"the keeper goes by the group alone", "Killed", "job.has", "j.Group != 0 && p.group == j.Group || j.named(p.pid)", "j.Group != 0 && p.group == j.Group"},
 	{"the keeper goes by the environment alone", "Killed", "job.has", "j.Group != 0 && p.group == j.Group || j.named(p.pid)", "j.named(p.pid)"},
 	{"while we are stopped the command works on", "RunnerStopped", "Keep", "			j.end(false)\n", ""},
+	{"a job is done although the keeper has killed a part", "StoppedAfterCommand", "runner.reap", "&& !r.tree.strangers[pid] &&", "&& pid == r.command &&"},
 	{"a keeper that was stopped stays so", "KeeperStopped", "runner.reap", "				unix.Kill(pid, unix.SIGCONT) //", "				//"},
 	{"the keeper takes the lease for longer than it is", "KeeperTold", "keeper.tell", "k.timer(rest-margin/2)", "rest"},
 	{"timers run as quickly as the clock", "SlowTimers", "runner.loop", "r.spec.Timer(time.Until(wake))", "time.Until(wake)"},

@@ -178,11 +178,15 @@ func roleRun() int {
 		a.Close()
 		b.Close()
 	}
-	before := holdings()
+	before, goroutines := holdings(), runtime.NumGoroutine()
 	result := c.Run(ctx, hold, strings.Fields(os.Getenv("COMMAND_ENV"))...)
 	r := report{Lost: result.Lost, Left: result.Left, Code: result.Code, Signal: int(result.Signal), Spare: time.Until(hold.Deadline())}
 	if result.Err != nil {
 		r.Err = result.Err.Error()
+	}
+	// A goroutine still counts for a moment after it has reported its end.
+	for end := time.Now().Add(5 * time.Second); runtime.NumGoroutine() > goroutines && time.Now().Before(end); {
+		runtime.Gosched()
 	}
 	if after := holdings(); after != before {
 		r.Leaks = before + ", then " + after

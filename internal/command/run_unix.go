@@ -304,6 +304,10 @@ func (r *runner) reap() (none bool) {
 				r.stopped = status.StopSignal()
 			}
 		default:
+			if status.Signal() == unix.SIGKILL && r.keeper.due() && !r.tree.strangers[pid] && !r.result.Lost {
+				r.result.Lost = true
+				r.warn("the command was killed, because this process was stopped until the lease ended")
+			}
 			delete(r.tree.strangers, pid)
 			delete(r.killed, pid)
 			if pid == r.command && !r.exited {
@@ -334,10 +338,6 @@ func (r *runner) exit(status unix.WaitStatus) {
 		r.result.Ours = r.passed[r.result.Signal] || r.typed(r.result.Signal)
 		if r.beside && (r.result.Signal == unix.SIGHUP || r.result.Signal == unix.SIGTERM) {
 			r.told, r.result.Ours = true, true // as all of the group were; we are not in it
-		}
-		if r.result.Signal == unix.SIGKILL && r.keeper.due() {
-			r.result.Lost = true
-			r.warn("the command was killed, because this process was stopped until the lease ended")
 		}
 	}
 	if r.spec.Service && !r.spec.CommandOnly && r.result.Code != 0 {

@@ -40,17 +40,21 @@ func attributes() *syscall.SysProcAttr {
 // canAdopt reports whether the system has subreapers, which qemu-user lacks. Without them an orphan
 // may have any parent, and is known only by its group and its environment.
 func canAdopt() bool {
-	var on int32
-	return unix.Prctl(unix.PR_GET_CHILD_SUBREAPER, uintptr(unsafe.Pointer(&on)), 0, 0, 0) == nil
+	_, supported := subreaper()
+	return supported
+}
+
+// subreaper reports whether this process is a subreaper.
+func subreaper() (is, supported bool) {
+	var on int32 // With unix.Prctl, the stack could move after its address has been taken.
+	_, _, errno := unix.RawSyscall(unix.SYS_PRCTL, unix.PR_GET_CHILD_SUBREAPER, uintptr(unsafe.Pointer(&on)), 0)
+	return on != 0, errno == 0
 }
 
 // adopt opens a tree before the command is started.
 func adopt() *tree {
 	t := &tree{strangers: make(map[int]bool)}
-	var before int32
-	if unix.Prctl(unix.PR_GET_CHILD_SUBREAPER, uintptr(unsafe.Pointer(&before)), 0, 0, 0) == nil {
-		t.before = before != 0
-	}
+	t.before, _ = subreaper()
 	t.adopts = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil
 	if err := unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil); err == unix.ECHILD {
 		return t // the usual case, and quick
