@@ -76,6 +76,20 @@ func heldAround(l *view.Lock) (a around) {
 	return a
 }
 
+// inRerunOf reports whether conch lock --rerun holds a lock until this process has ended. Such a
+// process can never get that lock.
+func inRerunOf(name string) bool {
+	rerun := os.Getenv(period.RerunEnv)
+	if _, lock, _ := strings.Cut(rerun, " "); lock != name {
+		return false
+	}
+	return slices.ContainsFunc(strings.Split(os.Getenv(settings.HeldByEnv), "\n"), func(line string) bool {
+		pid, hold, _ := strings.Cut(line, " ")
+		process, _ := strconv.Atoi(pid)
+		return hold == rerun && process > 0 && command.Inside(process)
+	})
+}
+
 // shareOf reads the share of a holder or waiter. An empty one is the whole lock.
 func shareOf(text string) algo.Share {
 	s, _ := algo.ParseShare(text)

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/conchlock/conch"
@@ -14,7 +12,6 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/command"
 	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/period"
 )
 
 // notAcquired says why the command was not run.
@@ -27,7 +24,7 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	switch {
 	case ctx.Err() != nil:
 		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
-	case errors.Is(err, errItself) && inRerunOf(name): // The library notices that only if it gets a view in time.
+	case inRerunOf(name): // The library notices that only for a job, and only if it gets a view in time.
 		return exit.With(exit.NotAcquired, fmt.Errorf("lock %q: %w; start the program directly, without --rerun", name, errItself))
 	case errors.Is(err, errItself):
 	case errors.Is(err, conch.ErrSelfDeadlock): // With --code-not-acquired 0, the rerun around would succeed.
@@ -56,12 +53,6 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 		return exit.With(exit.Denied, text)
 	}
 	return exit.With(o.codeNotAcquired, text)
-}
-
-// inRerunOf reports whether conch lock --rerun has started this process for a lock.
-func inRerunOf(name string) bool {
-	_, lock, _ := strings.Cut(os.Getenv(period.RerunEnv), " ")
-	return lock == name
 }
 
 // wayTime is how long a command that was not run may take to find out why.

@@ -133,6 +133,7 @@ func TestRerunAroundTheJobItself(t *testing.T) {
 		step{"lock x --once k -- false", 1, "", ""},
 		step{rerun + " lock x --once k --try -E 0 -- echo ran", exit.NotAcquired, "", "start the program directly"},
 		step{"jobs --check", exit.False, "failed 2 times", "x failed 2 times"},
+		step{rerun + " lock x --try -E 0 -- echo ran", exit.NotAcquired, "", "start the program directly"},
 		step{rerun + " lock y --once k -- echo ran", exit.OK, "ran", ""},
 	)
 }
