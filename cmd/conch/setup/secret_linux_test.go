@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/invite"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 // newTerminal returns the two ends of a pseudo-terminal.
@@ -91,6 +92,7 @@ func TestPromptLeavesNothing(t *testing.T) {
 }
 
 func TestInvitationLeavesTheArguments(t *testing.T) {
+	system.SkipUnderQemu(t, "ps shows its own copy of the arguments")
 	t.Parallel()
 	member, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
