@@ -144,10 +144,20 @@ func family(belongs func(process) bool) []process {
 }
 
 // orphans returns our children, the command among them. Where the kernel has no
-// such lists there are none, and a survey has to find them.
+// such lists there are none, and a survey has to find them. Without subreapers it
+// returns those that would be our children.
 func (t *tree) orphans() []int {
-	threads, _ := os.ReadDir("/proc/self/task")
 	var found []int
+	if !t.adopts {
+		all := t.survey()
+		for _, p := range all {
+			if !slices.ContainsFunc(all, func(parent process) bool { return parent.pid == p.parent }) {
+				found = append(found, p.pid)
+			}
+		}
+		return found
+	}
+	threads, _ := os.ReadDir("/proc/self/task")
 	for _, thread := range threads {
 		list, _ := os.ReadFile("/proc/self/task/" + thread.Name() + "/children")
 		for _, field := range bytes.Fields(list) {
