@@ -44,7 +44,7 @@ func TestBrokenMemberStaysInItsCluster(t *testing.T) {
 		}
 		for ca, want := range map[[32]byte]string{own.CA: "gave up", {1}: "conch leave --force"} {
 			invitation := invite.New([]string{silent.Addr().String()}, ca, false, time.Now()).Encode()
-			_, _, stderr := conchtest.Run(t, program(), "join", invitation, "--dir", dir, "--name", "a", "--advertise", "127.0.0.1", "--socket", "none", "--wait", "1ms")
+			_, _, stderr := conchtest.Run(t, program(), "join", invitation, "--dir", dir, "--name", "a", "--advertise", "127.0.0.1", "--socket", "none", "--wait", "1ns")
 			if !strings.Contains(stderr, want) {
 				t.Errorf("%s: want %q in: %s", name, want, stderr)
 			}

@@ -102,6 +102,9 @@ func (s *setup) join(ctx context.Context) error {
 		defer cancel()
 	}
 	peer, err := conch.Join(ctx, s.settings.Peer)
+	if cause := context.Cause(ctx); cause != nil && errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, cause) {
+		return cause // The time was up before the first attempt.
+	}
 	if err != nil {
 		return err
 	}
