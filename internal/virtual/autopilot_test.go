@@ -192,6 +192,7 @@ func TestBadDays(t *testing.T) {
 			pass(3 * moved)
 			f.warns("b", "held back until e and a can reach each other: c loses its vote")
 			f.cut("c", "ab", false)
+			pass(5 * ttl) // If e reached a before c does, nothing would hold the change back.
 			f.cut("e", "a", false)
 			if err := hold.Unlock(); err != nil {
 				f.t.Error(err)

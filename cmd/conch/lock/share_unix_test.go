@@ -67,7 +67,7 @@ func TestLockAnd(t *testing.T) {
 func TestLockAndMessages(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	lost := conchtest.StartLock(t, addr, "x", "--and", "y", "--", "sh", "-c", `"$0" unlock --force y --by me --reason r; exec sleep 1000`, os.Args[0])
+	lost := conchtest.StartLock(t, addr, "x", "--and", "y", "--", "sh", "-c", `"$0" unlock --force y --by me --reason r && exec sleep 1000`, os.Args[0])
 	if code := lost.Wait(); code != exit.Lost || !strings.Contains(lost.Err.String(), `lock "y" was lost while the command ran: me forced an unlock: r`) {
 		t.Errorf("exit %d, %s", code, lost.Err.String())
 	}
