@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -45,8 +44,7 @@ func TestLockJobsOverlap(t *testing.T) {
 	file.Close()
 	second := startJob(t, "y", flags)
 	r := conchtest.StartLock(t, "", append(append([]string{"x", "--try"}, flags...), "--", "true")...)
-	// The shared peer has refused it. The message names the holder only if that is found within wayTime.
-	if code := r.Wait(); code != exit.NotAcquired || !regexp.MustCompile("at peer d for|in use at this peer").MatchString(r.Err.String()) {
+	if code := r.Wait(); code != exit.NotAcquired || !strings.Contains(r.Err.String(), "at peer d for") {
 		t.Errorf("--try: exit %d, %s", code, r.Err.String())
 	}
 	first.Finish()
