@@ -10,6 +10,8 @@ export HOME=${HOME:-~}
 export GOFLAGS="${GOFLAGS:-} -buildvcs=false -trimpath"
 # By default, every process with the race detector sleeps for a second before it exits.
 export GORACE=atexit_sleep_ms=0
+# Compilers, linters and tests are faster if they collect less garbage.
+export GOGC=400
 unset CONCH_TESTS
 root=$PWD
 source .ci/tools.sh

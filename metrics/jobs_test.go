@@ -15,6 +15,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/metrics"
 )
 
@@ -137,6 +138,7 @@ func (e exitCode) ExitCode() int { return int(e) }
 // The metrics have the state of a job and the facts for its alert. A pause silences the alert, and is
 // reported itself after seven days.
 func TestMetricsOfAFailedAndPausedJob(t *testing.T) {
+	longtest.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := metrics.New(metrics.Options{})
 		peer := conchtest.New(t, 1, func(cfg *conch.Config) { cfg.Observer, cfg.TTL = m, time.Hour }).Peer("a")

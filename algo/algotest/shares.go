@@ -9,7 +9,7 @@ import (
 
 // shares plays and explores locks that several hold at a time.
 func (s Suite) shares(t *testing.T) {
-	seeds := [...]uint64{Quick: 50, Brief: 2000, Usual: 3000, Deep: 300_000}[s.Effort]
+	seeds := [...]uint64{Quick: 20, Brief: 2000, Usual: 3000, Deep: 300_000}[s.Effort]
 	t.Run("random", func(t *testing.T) {
 		for seed := range seeds {
 			s.play(t, "shares", sim.Random{Seed: seed, Shares: true, Open: seed%4 == 3})
@@ -18,7 +18,7 @@ func (s Suite) shares(t *testing.T) {
 	t.Run("admit", s.admissions)
 	t.Run("admit and move", s.timedAdmissions)
 	t.Run("timed", func(t *testing.T) {
-		for seed := range [...]uint64{Quick: 2, Brief: 60, Usual: 300, Deep: 30_000}[s.Effort] {
+		for seed := range [...]uint64{Quick: 1, Brief: 60, Usual: 300, Deep: 30_000}[s.Effort] {
 			if _, f := s.timedShares(seed).Run(); f != nil {
 				t.Fatalf("shares, timed seed %d: %v\n\n%s", seed, f, f.Scenario())
 			}
@@ -33,7 +33,7 @@ func (s Suite) shares(t *testing.T) {
 // fails if none does.
 func (s Suite) admissions(t *testing.T) {
 	var admitted int
-	for seed := range [...]uint64{Quick: 20, Brief: 600, Usual: 1000, Deep: 100_000}[s.Effort] {
+	for seed := range [...]uint64{Quick: 10, Brief: 600, Usual: 1000, Deep: 100_000}[s.Effort] {
 		s.play(t, "admit", sim.Random{Seed: seed, Shares: true, Roomy: true, Tries: seed%3 == 2, Open: seed%4 == 3, Admitted: &admitted})
 	}
 	if t.Logf("%d sharers were admitted", admitted); admitted == 0 {
@@ -54,7 +54,7 @@ func (s Suite) admissions(t *testing.T) {
 		e := x.Explorer
 		e.Config = s.timedConfig(x.peers, 4)
 		e.Prefix, e.Met, e.Parts, e.Voters, e.Admitted = waiting+x.prefix, true, 3, e.Peers[:3], new(0)
-		e.MaxStates = [...]int{Quick: 50, Brief: 8_000, Usual: 60_000, Deep: 3_000_000}[s.Effort]
+		e.MaxStates = [...]int{Quick: 20, Brief: 8_000, Usual: 60_000, Deep: 3_000_000}[s.Effort]
 		if explore(t, "admit", []sim.Explorer{e}); *e.Admitted == 0 {
 			t.Errorf("%v: no sharer was admitted", e)
 		}
@@ -70,7 +70,7 @@ func (s Suite) timedAdmissions(t *testing.T) {
 			r.Shares, r.Roomy, r.Admitted = true, true, &admitted
 			r.Peers, r.Load.Hot, r.Load.Idle, r.Load.Period = max(r.Peers, 4), 50, 0, 0 // so that several wait at a time
 			return r
-		}, [...]uint64{Quick: 3, Brief: 40, Usual: 100, Deep: 30_000}[s.Effort])
+		}, [...]uint64{Quick: 2, Brief: 40, Usual: 100, Deep: 30_000}[s.Effort])
 		if t.Logf("%s: %d sharers were admitted", what, admitted); admitted == 0 {
 			t.Errorf("%s: no run has admitted a sharer", what)
 		}
@@ -79,7 +79,7 @@ func (s Suite) timedAdmissions(t *testing.T) {
 
 // tries plays runs in which callers ask whether locks are taken, shared ones too.
 func (s Suite) tries(t *testing.T) {
-	for seed := range [...]uint64{Quick: 50, Brief: 400, Usual: 600, Deep: 100_000}[s.Effort] {
+	for seed := range [...]uint64{Quick: 20, Brief: 400, Usual: 600, Deep: 100_000}[s.Effort] {
 		s.play(t, "tries", sim.Random{Seed: seed, Tries: true, Shares: seed%3 > 0, Open: seed%4 == 3})
 	}
 }
@@ -128,7 +128,7 @@ func (s Suite) shareExplorers() (list []sim.Explorer) {
 			if x.peers == 4 {
 				e.Voters = e.Peers[:3]
 			}
-			e.MaxStates = [...]int{Quick: 50, Brief: 8_000, Usual: 60_000, Deep: 3_000_000}[s.Effort]
+			e.MaxStates = [...]int{Quick: 20, Brief: 8_000, Usual: 60_000, Deep: 3_000_000}[s.Effort]
 			list = append(list, e)
 		}
 	}

@@ -84,10 +84,10 @@ func upTo(states int, list []sim.Explorer) []sim.Explorer {
 
 // random plays runs with faults, and then runs without, of every size.
 func (s Suite) random(t *testing.T) {
-	for seed := range [...]uint64{Quick: 50, Brief: 1000, Usual: 3000, Deep: 300_000}[s.Effort] {
+	for seed := range [...]uint64{Quick: 20, Brief: 1000, Usual: 3000, Deep: 300_000}[s.Effort] {
 		s.play(t, "random", sim.Random{Seed: seed})
 	}
-	for seed := range [...]uint64{Quick: 10, Brief: 100, Usual: 500, Deep: 50_000}[s.Effort] {
+	for seed := range [...]uint64{Quick: 5, Brief: 100, Usual: 500, Deep: 50_000}[s.Effort] {
 		s.play(t, "random", sim.Random{Seed: seed, Calm: true})
 	}
 }
@@ -95,7 +95,7 @@ func (s Suite) random(t *testing.T) {
 // open plays and explores clusters in which peers without a vote come and go, and
 // are taken for gone while they are there.
 func (s Suite) open(t *testing.T) {
-	seeds := [...]uint64{Quick: 100, Brief: 1000, Usual: 2000, Deep: 300_000}[s.Effort]
+	seeds := [...]uint64{Quick: 40, Brief: 1000, Usual: 2000, Deep: 300_000}[s.Effort]
 	for seed := range seeds {
 		s.play(t, "open", sim.Random{Seed: seed, Open: true})
 	}
@@ -104,7 +104,7 @@ func (s Suite) open(t *testing.T) {
 
 // memos plays runs in which holders read and write memos while majorities change.
 func (s Suite) memos(t *testing.T) {
-	seeds := [...]uint64{Quick: 300, Brief: 10_000, Usual: 30_000, Deep: 3_000_000}[s.Effort]
+	seeds := [...]uint64{Quick: 120, Brief: 10_000, Usual: 30_000, Deep: 3_000_000}[s.Effort]
 	t.Run("random", func(t *testing.T) {
 		for seed := range seeds {
 			r := sim.Changing{Algorithm: s.Algorithm, New: s.New, Seed: seed, TTL: s.TTL, Older: s.Older, Invariant: s.Invariant}
@@ -149,7 +149,7 @@ func (s Suite) memoExplorers() []sim.Explorer {
 		{Config: config(3, 13), Requests: 1, Askers: 2, Met: true, Writes: 1, Reads: 1, Restarts: 1, Prefix: over, Passes: 1},
 		{Config: config(3, 13), Requests: 1, Askers: 2, Met: true, Reads: 1, Wipes: 1, Prefix: written, Passes: 2},
 	}
-	list = upTo([...]int{Quick: 1_000, Brief: 30_000, Usual: 300_000, Deep: 20_000_000}[s.Effort], list)
+	list = upTo([...]int{Quick: 400, Brief: 30_000, Usual: 300_000, Deep: 20_000_000}[s.Effort], list)
 	if s.Effort < Usual {
 		return list
 	}
@@ -217,7 +217,7 @@ func (s Suite) explorers() []sim.Explorer {
 	}
 	switch s.Effort {
 	case Quick:
-		return upTo(2_000, brief)
+		return upTo(800, brief)
 	case Brief:
 		return upTo(100_000, brief)
 	case Deep:
@@ -247,7 +247,7 @@ func (s Suite) openExplorers() []sim.Explorer {
 		{Config: config(3, 1, 3), Requests: 1, Met: true, Leaves: 1, Passes: 4},
 		{Config: config(2, 1, 13), Requests: 1, Met: true, Leaves: 1, Replaces: 1, Passes: 1},
 	}
-	return upTo([...]int{Quick: 700, Brief: 30_000, Usual: 100_000, Deep: 20_000_000}[s.Effort], list)
+	return upTo([...]int{Quick: 300, Brief: 30_000, Usual: 100_000, Deep: 20_000_000}[s.Effort], list)
 }
 
 func (s Suite) timedConfig(peers int, tick algo.Duration) sim.Config {
@@ -304,7 +304,7 @@ func (s Suite) timed() []sim.Explorer {
 	}
 	switch s.Effort {
 	case Quick:
-		return upTo(2_000, brief)
+		return upTo(800, brief)
 	case Brief:
 		return upTo(60_000, brief)
 	case Deep:

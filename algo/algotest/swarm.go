@@ -9,23 +9,23 @@ import (
 // swarm plays timed runs, each with its own subset of all features and faults, and runs of
 // contested elections.
 func (s Suite) swarm(t *testing.T) {
-	s.playTimed(t, "races", sim.Timed.Racing, [...]uint64{Quick: 5, Brief: 1000, Usual: 1000, Deep: 50_000}[s.Effort])
-	s.playTimed(t, "swarm", sim.Timed.Swarm, [...]uint64{Quick: 15, Brief: 2000, Usual: 2000, Deep: 100_000}[s.Effort])
+	s.playTimed(t, "races", sim.Timed.Racing, [...]uint64{Quick: 3, Brief: 1000, Usual: 1000, Deep: 50_000}[s.Effort])
+	s.playTimed(t, "swarm", sim.Timed.Swarm, [...]uint64{Quick: 5, Brief: 2000, Usual: 2000, Deep: 100_000}[s.Effort])
 }
 
 // moves plays such runs with holds that have tickets and move between peers.
 func (s Suite) moves(t *testing.T) {
-	s.playTimed(t, "moves", sim.Timed.Moving, [...]uint64{Quick: 15, Brief: 2000, Usual: 2000, Deep: 200_000}[s.Effort])
+	s.playTimed(t, "moves", sim.Timed.Moving, [...]uint64{Quick: 5, Brief: 2000, Usual: 2000, Deep: 200_000}[s.Effort])
 }
 
 // voters plays such runs while voters, members and the TTL change.
 func (s Suite) voters(t *testing.T) {
-	s.playTimed(t, "voters", sim.Timed.Reconfiguring, [...]uint64{Quick: 15, Brief: 150, Usual: 150, Deep: 100_000}[s.Effort])
+	s.playTimed(t, "voters", sim.Timed.Reconfiguring, [...]uint64{Quick: 5, Brief: 150, Usual: 150, Deep: 100_000}[s.Effort])
 }
 
 // combined plays such runs with the features that the others keep apart.
 func (s Suite) combined(t *testing.T) {
-	s.playTimed(t, "combined", sim.Timed.Combined, [...]uint64{Quick: 15, Brief: 100, Usual: 100, Deep: 100_000}[s.Effort])
+	s.playTimed(t, "combined", sim.Timed.Combined, [...]uint64{Quick: 5, Brief: 100, Usual: 100, Deep: 100_000}[s.Effort])
 }
 
 // playTimed plays the run that draw makes of each seed, with everything allowed.

@@ -6,6 +6,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/algotest"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // Every interleaving of three peers whose quorums are larger than those that three
@@ -14,6 +15,7 @@ import (
 // three peers are the fewest that can show it, and among the quorums of Quorum those
 // of four.
 func TestPaperEveryInterleaving(t *testing.T) {
+	longtest.Skip(t)
 	for _, c := range []struct {
 		what    string
 		quorums map[algo.PeerName][]algo.PeerName

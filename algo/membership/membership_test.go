@@ -14,7 +14,7 @@ import (
 
 // Whatever happens, each version has one successor, which obeys the rules. world.choose checks that.
 func TestRandomRuns(t *testing.T) {
-	seeds, versions := longtest.Rounds(400, 1000, 3000), 0
+	seeds, versions := longtest.Rounds(100, 1000, 3000), 0
 	for seed := range uint64(seeds) {
 		w := newWorld(t, seed)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

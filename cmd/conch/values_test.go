@@ -13,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // parse reads the flags of a command, and does not run it. It returns the value of one flag.
@@ -31,6 +32,7 @@ func parse(t *testing.T, path []string, flag string, args ...string) (value, std
 
 // Every flag of every command reads its value like all others of its type.
 func TestEveryFlagReadsAlike(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	walk(rootCommand(), func(cmd *cobra.Command) {
 		path := strings.Fields(cmd.CommandPath())[1:]

@@ -15,6 +15,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/view"
 )
 
@@ -252,6 +253,7 @@ func TestEditsAreAudited(t *testing.T) {
 
 // The voters' pages end at different locks if each of them has missed other notes.
 func TestBackupOfManyPages(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const locks = 900

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // startStopped starts a command that stops itself where no shell could continue it.
@@ -32,6 +34,7 @@ func TestStopWithoutJobControl(t *testing.T) {
 // TestStoppedWithoutJobControl: a stopped command keeps the others out no longer than its
 // lease would last if nobody renewed it.
 func TestStoppedWithoutJobControl(t *testing.T) {
+	longtest.Skip(t)
 	for name, c := range map[string]struct {
 		script string
 		code   int

@@ -16,6 +16,7 @@ import (
 // With certificates any address is served at. At a loopback address programs may still come
 // without TLS, as they did before the peer had any; elsewhere they may not.
 func TestServeSecurely(t *testing.T) {
+	t.Parallel()
 	authority := certstest.New(t, t.TempDir())
 	source := func(cert string) *certs.Source {
 		s, err := certs.Open(certs.Settings{Cert: cert}, nil)

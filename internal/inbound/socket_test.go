@@ -183,6 +183,7 @@ func TestRemovedSocket(t *testing.T) {
 
 // Keep notices by itself, and says so.
 func TestKeep(t *testing.T) {
+	t.Parallel()
 	path := socketPath(t)
 	s := serve(t, path, "a")
 	told := make(chan string, 10)

@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/memo"
 	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -115,6 +116,7 @@ func TestTwoLengthsOfPeriods(t *testing.T) {
 }
 
 func TestBacklogOfKeys(t *testing.T) {
+	longtest.Skip(t)
 	const remembered = memo.MaxRuns + memo.MaxFingerprints
 	for keys, most := range map[int]int{101: 0, remembered: 0, remembered + 1: 5, remembered + 10: 40} {
 		l, reruns := newLock(t), 0

@@ -10,12 +10,14 @@ import (
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/transport/memory"
 )
 
 // A context ends by time while the disk, or the trace, hangs. In real time: a
 // goroutine that waits for a mutex lets no virtual time pass.
 func TestHangingDisk(t *testing.T) {
+	longtest.Skip(t)
 	for name, hang := range map[string]func(l *leased, slow func()){
 		"floor": func(l *leased, slow func()) {
 			l.disk.setSlow(slow)

@@ -369,13 +369,11 @@ func TestCloseDuringGrant(t *testing.T) {
 // Locks in use are bounded, so that all of them can be asked for anew after a
 // restart.
 func TestTooManyLocks(t *testing.T) {
+	longtest.Skip(t)
 	each(t, 1, func(t *testing.T, c *cluster) {
 		limit := 16384
 		if c.nodes["a"].Movable() == nil {
 			limit = 131072
-		}
-		if limit > 16384 && !longtest.Wanted() {
-			return
 		}
 		var holds []*node.Hold
 		var err error

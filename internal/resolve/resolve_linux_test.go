@@ -8,12 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/nameserver"
 )
 
 // The test runs itself in namespaces with two name servers of its own. The system's resolver would
 // wait 30 s for the first.
 func TestFirstNameServerIsSilent(t *testing.T) {
+	longtest.Skip(t)
 	if !nameserver.Inside(t, "nameserver 127.0.53.1\nnameserver 127.0.53.2\noptions timeout:30\n") {
 		return
 	}

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch/internal/session"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/virtual"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -26,6 +27,7 @@ import (
 
 // A bad request is answered with what is wrong with it, and opens nothing.
 func TestBadJSON(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := New(join(t))

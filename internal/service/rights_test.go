@@ -153,6 +153,7 @@ func serviceCalls() map[string]protoreflect.MethodDescriptor {
 // Every call is tried with every kind of limited credential, on each path into the service. Rules that
 // allow everything must change nothing.
 func TestRightsOfEveryCall(t *testing.T) {
+	longtest.Skip(t)
 	for name := range serviceCalls() {
 		if _, decided := callNeeds()[name]; !decided {
 			t.Errorf("%s has no row in callNeeds: decide what it needs from a limited credential", name)

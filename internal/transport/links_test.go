@@ -168,15 +168,22 @@ func (n *network) Units() []int {
 func TestLinks(t *testing.T) {
 	checkGoroutines(t)
 	t.Run("suite", func(t *testing.T) { // returns when its parallel parts have
-		for _, c := range linktest.Cases() {
+		for i, c := range linktest.Cases() {
+			cuts := strings.HasPrefix(c.Name, "cut everywhere")
 			t.Run(c.Name, func(t *testing.T) {
+				if cuts {
+					longtest.Skip(t)
+				}
 				t.Parallel()
 				c.Run(t, newNetwork(t))
 			})
-			if strings.HasPrefix(c.Name, "cut everywhere") {
+			if cuts {
 				continue // in bytes that are not encrypted
 			}
 			t.Run(c.Name+" encrypted", func(t *testing.T) {
+				if i > 0 {
+					longtest.Skip(t)
+				}
 				t.Parallel()
 				c.Run(t, newSecureNetwork(t))
 			})

@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/virtual"
 )
 
@@ -111,6 +112,7 @@ func TestTwoOperators(t *testing.T) {
 
 // Each message takes 10 ms, so the crashes fall between all steps of a change.
 func TestKilledAtEachStep(t *testing.T) {
+	longtest.Skip(t)
 	for _, victim := range []string{"a", "b", "ab", "d"} {
 		for after := 5 * time.Millisecond; after < 60*time.Millisecond; after += 10 * time.Millisecond {
 			t.Run(fmt.Sprint(victim, " after ", after), func(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 	"github.com/conchlock/conch/internal/credential"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/view"
 )
@@ -99,6 +100,7 @@ func (f *founder) get(scheme, path, pem string) int {
 }
 
 func TestInviteAndRevoke(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	f := startFounder(t)
 	secret := f.secret("invite", "--client", "billing")
@@ -146,6 +148,7 @@ func TestInviteAndRevoke(t *testing.T) {
 }
 
 func TestInvitedPortsAndOwner(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	f := startFounder(t)
 	pem := f.run("invite", "--client", "prometheus", "--pem")

@@ -9,9 +9,11 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 func TestLimitedCredentials(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	f := startFounder(t)
 	billing := f.write("billing", f.secret("invite", "--client", "billing", "--locks", "bill-*,report", "--rights", "take,ask"))

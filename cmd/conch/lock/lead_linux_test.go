@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // killPeer kills the peer in the background that has an address.
@@ -42,6 +43,7 @@ func killPeer(t *testing.T, addr string) {
 
 // A candidate that takes part itself outlives its peer in the background.
 func TestLeadOutlivesPeer(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	addrs, err := loopback.Free(1)
 	if err != nil {

@@ -70,6 +70,7 @@ func TestLeadPassesOn(t *testing.T) {
 
 // Whoever wants to run something once in a new cluster hears why nothing happens.
 func TestOnceWithoutVoter(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	r := child.Start(t, child.Self("lock", "x", "--once", "k", "--addr", conchtest.TwoOfThree(t), "--", "true"))
 	if line := r.ErrLine(); !strings.Contains(line, `conch lock: waiting for a majority of the voters to say whether the job has already run`) {

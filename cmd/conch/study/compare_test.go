@@ -10,10 +10,12 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/compare"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // The same flags print the same bytes, and timings are not among them.
 func TestCompare(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	for _, args := range []string{
 		"--entries 30",

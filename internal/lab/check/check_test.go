@@ -80,6 +80,7 @@ func agree(t *testing.T, what string, run tracetest.Trace) *Report {
 }
 
 func TestAgreesWithOracle(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	verdicts := map[Verdict]int{}
 	for _, c := range configs(1000) {

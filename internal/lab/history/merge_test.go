@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/history"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -33,7 +34,7 @@ func textsOf(c tracetest.Config) map[algo.PeerName]string {
 // TestMerge checks on many runs that nothing is missing, that every receipt
 // comes after its send, and that Past is what walking back would give.
 func TestMerge(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range longtest.Pick[uint64](12, 60, 60) {
 		texts := textsOf(tracetest.Config{Seed: seed, Peers: 4, Entries: 2, Locks: 2, Kill: seed%2 == 1, Restart: seed%4 == 1})
 		m := merger(texts)
 		type place struct {

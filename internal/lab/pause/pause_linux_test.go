@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/pulse"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -113,6 +114,7 @@ func cluster(t *testing.T, traces string, fenced bool) []task {
 
 // TestPause plays both acts, and compares with what docs/fence.md shows.
 func TestPause(t *testing.T) {
+	longtest.Skip(t)
 	const ask = "it is the account of a lost update: %s"
 	var without, with *act
 	t.Run("acts", func(acts *testing.T) {

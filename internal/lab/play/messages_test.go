@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // applyChanges lists the messages of every frame, as the page does.
@@ -44,6 +46,7 @@ func TestChanges(t *testing.T) {
 
 // Messages that pile up make a run no larger than its steps do, and it ends at a stated limit.
 func TestMessagesPileUp(t *testing.T) {
+	longtest.Skip(t)
 	var p Player
 	answer := string(p.JSON("relay/9/1/"+strings.Repeat("raca", 500), 0))
 	if len(answer) > 4<<20 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/page"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // play plays a word that is known to be good.
@@ -31,7 +32,7 @@ func TestAnyRunIsSound(t *testing.T) {
 	for _, algorithm := range append(roster.Names(), roster.Variants()...) {
 		t.Run(algorithm, func(t *testing.T) {
 			t.Parallel()
-			for seed := range uint64(10) {
+			for seed := range longtest.Pick[uint64](2, 10, 10) {
 				var (
 					p      Player
 					rng    = rand.New(rand.NewPCG(seed, 0))

@@ -9,11 +9,13 @@ import (
 	"github.com/conchlock/conch/algo/relay"
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/history"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // The verdict on runs in which callers share a lock is the one of the simulator, which sees all:
 // nothing is broken. Only what faults leave in doubt is unknown.
 func TestRecordShares(t *testing.T) {
+	longtest.Skip(t)
 	verdicts, shared, entries := map[check.Verdict]int{}, 0, 0
 	for seed := range uint64(24) {
 		run := Timed{Algorithm: "relay", New: relay.New, Seed: seed, Peers: 2 + int(seed%4), Leases: true, Shares: true,

@@ -179,6 +179,7 @@ func replay(t *testing.T, text string, create sim.NewProcess) {
 // The words of a scenario that are about time are read as they are written, and
 // what makes no sense is an error that says so.
 func TestScenarioLoad(t *testing.T) {
+	longtest.Skip(t)
 	play := func(line string) (string, error) {
 		s := sim.Scenario{Algorithms: roster.New}
 		return s.Play("algorithm token-ring\nttl 10s\ndrift 20000\noffsets 0s 7m\nrates 300 -300\npeers a b\n" + line)

@@ -59,7 +59,7 @@ func TestProperties(t *testing.T) {
 // move things, as they become known.
 func TestReferences(t *testing.T) {
 	named := regexp.MustCompile(`([a-z0-9-]+) \(p\.\x{a0}(\d+)\)`)
-	for seed := range uint64(40) {
+	for seed := range longtest.Pick[uint64](5, 40, 40) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		d := &Document{Blocks: []Block{Contents{}}}
 		count := 20 + rnd.IntN(300)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo/roster"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
@@ -35,7 +36,7 @@ func until(run tracetest.Trace, moment time.Time, rng *rand.Rand) tracetest.Trac
 func TestFollower(t *testing.T) {
 	for _, algorithm := range roster.Names() {
 		t.Run(algorithm, func(t *testing.T) {
-			for seed := range uint64(4) {
+			for seed := range longtest.Pick[uint64](1, 4, 4) {
 				run := simulation{algorithm: algorithm, seed: seed, peers: 3, entries: 15}.play(t)
 				var want []string
 				s := collected(t, run, "")
