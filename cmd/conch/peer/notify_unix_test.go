@@ -47,10 +47,11 @@ func TestNotify(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	printed := map[string]*strings.Builder{"a": {}, "b": {}}
 	start := func(name string, env ...string) *exec.Cmd {
 		p := exec.Command(os.Args[0], "peer", "--name", name, "--peer", "a="+addrs[0], "--peer", "b="+addrs[1], "--peer", "c="+addrs[2],
 			"--ttl", "1s", "--log-level", "off", "--socket", filepath.Join(filepath.Dir(path), name))
-		p.Env, p.Stderr = append(os.Environ(), env...), os.Stderr
+		p.Env, p.Stdout, p.Stderr = append(os.Environ(), env...), printed[name], os.Stderr
 		if err := p.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -92,6 +93,9 @@ func TestNotify(t *testing.T) {
 	}
 	if err := a.Wait(); err != nil {
 		t.Errorf("the peer ends: %v", err)
+	}
+	if got := printed["a"].String(); !strings.HasPrefix(got, "a listens on "+addrs[0]+"\n") {
+		t.Errorf("nobody can type commands for a service, and the peer prints %q", got)
 	}
 }
 

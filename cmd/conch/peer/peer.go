@@ -112,7 +112,7 @@ func runOnce(cmd *cobra.Command, s settings.Peer, manager *daemon.Notifier, noti
 		return err
 	}
 	peer, out := d.Peer, &show.Lines{Out: cmd.OutOrStdout(), JSON: exit.JSON(cmd)}
-	announce(d, out)
+	announce(d, manager, out)
 
 	console := &console{peer: peer, out: out, quit: cancel, locks: make(map[string]*typedLock)}
 	go console.serve(ctx, input())
@@ -181,9 +181,12 @@ func start(ctx context.Context, s settings.Peer, manager *daemon.Notifier, notic
 }
 
 // announce says where the peer serves.
-func announce(d *daemon.Daemon, out *show.Lines) {
-	name, addr := d.Peer.Name(), d.Peer.Addr()
-	out.Tell(show.Event{Kind: "listening", Peer: name, Addr: addr}, "%s listens on %s; type help for the commands", name, addr)
+func announce(d *daemon.Daemon, manager *daemon.Notifier, out *show.Lines) {
+	name, addr, hint := d.Peer.Name(), d.Peer.Addr(), "; type help for the commands"
+	if manager != nil {
+		hint = "" // A service has no terminal.
+	}
+	out.Tell(show.Event{Kind: "listening", Peer: name, Addr: addr}, "%s listens on %s%s", name, addr, hint)
 	if url, paths := d.Admin(); url != "" {
 		out.Tell(show.Event{Kind: "admin", Peer: name, Addr: url}, "%s serves metrics and health at %s: %s", name, url, strings.Join(paths, ", "))
 	}
