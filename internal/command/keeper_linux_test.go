@@ -3,13 +3,15 @@ package command
 import (
 	"encoding/json"
 	"io"
+	"os"
 	"os/exec"
+	"slices"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/conchlock/conch/internal/testkit/system"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // startRelatives starts one process of each kind that a job can have: in the command's group
@@ -108,13 +110,43 @@ func TestRunnerStopped(t *testing.T) {
 
 // A job of which the keeper has killed a part has not run to its end, although its command has.
 func TestRunnerStoppedAfterCommand(t *testing.T) {
-	system.SkipUnderQemu(t, "it has no subreapers, without which nobody learns how an orphan has ended")
 	t.Parallel()
 	r := startRun(t, []string{"COMMAND_TTL=1s"}, "sh", "-c", "sleep 1000 & echo $!; kill -STOP $PPID")
 	worker := r.pid()
 	eventually(t, "the worker is dead", func() bool { return state(worker) == 0 || state(worker) == 'Z' })
 	r.signal(unix.SIGCONT)
 	if got := r.wait(); !got.Lost {
+		t.Errorf("%+v", got)
+	}
+}
+
+// The time that a dead keeper was last told does not make a later kill its work.
+func TestKillAfterDeadKeeper(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	fifo := t.TempDir() + "/fifo"
+	if err := unix.Mkfifo(fifo, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const script = `echo $$; read -r _ <"$0"; sleep 2; sleep 1000 & echo $!` // The command outlasts a lease.
+	r := startRun(t, []string{"COMMAND_TTL=2s"}, "sh", "-c", script, fifo)
+	command := r.pid()
+	if err := unix.Kill(r.keeper(command), unix.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(fifo, []byte("\n"), 0); err != nil {
+		t.Fatal(err)
+	}
+	worker := r.pid()
+	eventually(t, "another keeper has started", func() bool {
+		return slices.ContainsFunc(processes(), func(p process) bool {
+			return p.parent == r.Process.Pid && p.pid != command && p.pid != worker
+		})
+	})
+	if err := unix.Kill(worker, unix.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	if got := r.wait(); got.Code != 0 || got.Lost {
 		t.Errorf("%+v", got)
 	}
 }

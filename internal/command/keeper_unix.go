@@ -16,17 +16,18 @@ import (
 // keeper stands in for a runner that is stopped or was killed: another process, in
 // a session of its own, so that it shares no signal, group or terminal with the
 // runner. It kills the job when the lease that it was last told of is about to end,
-// and when the runner is gone.
+// and when the runner is gone. Before it kills anybody, it writes to its stdout.
 //
 // These fields are the runner's side. Without a keeper pid is 0, and nothing is told.
 type keeper struct {
-	args  []string
-	timer func(time.Duration) time.Duration
-	pid   int
-	news  *os.File // the keeper's stdin; when it ends, the runner is gone
-	again time.Time
-	job   job
-	late  bool // A keeper has passed its time before it was told another, or before it ended.
+	args    []string
+	timer   func(time.Duration) time.Duration
+	pid     int
+	news    *os.File // the keeper's stdin; when it ends, the runner is gone
+	reports *os.File // the keeper's stdout
+	again   time.Time
+	job     job
+	killed  bool // This keeper or an earlier one has reported that it kills.
 }
 
 // job is what a keeper has to know, each time as a line of JSON.
@@ -58,15 +59,22 @@ func (k *keeper) start() error {
 		return err
 	}
 	defer stdin.Close()
-	argv := append([]string{os.Args[0]}, k.args...)
-	pid, err := syscall.ForkExec(path, argv, &syscall.ProcAttr{
-		Dir: "/", Env: os.Environ(), Files: []uintptr{stdin.Fd()}, Sys: &syscall.SysProcAttr{Setsid: true},
-	})
+	reports, stdout, err := os.Pipe()
 	if err != nil {
 		news.Close()
 		return err
 	}
-	k.pid, k.news, k.again = pid, news, time.Time{}
+	defer stdout.Close()
+	argv := append([]string{os.Args[0]}, k.args...)
+	pid, err := syscall.ForkExec(path, argv, &syscall.ProcAttr{
+		Dir: "/", Env: os.Environ(), Files: []uintptr{stdin.Fd(), stdout.Fd()}, Sys: &syscall.SysProcAttr{Setsid: true},
+	})
+	if err != nil {
+		news.Close()
+		reports.Close()
+		return err
+	}
+	k.pid, k.news, k.reports, k.again = pid, news, reports, time.Time{}
 	return nil
 }
 
@@ -85,8 +93,9 @@ func (k *keeper) end() {
 
 // gone notes that the process has ended.
 func (k *keeper) gone() {
+	k.killed = k.hasKilled()
 	k.news.Close()
-	k.late = k.due()
+	k.reports.Close()
 	k.pid, k.again = 0, time.Time{}
 }
 
@@ -96,7 +105,6 @@ func (k *keeper) tell(now, deadline time.Time, margin time.Duration) time.Time {
 	if k.pid == 0 || now.Before(k.again) {
 		return k.again
 	}
-	before := k.job.Until
 	k.job.Until, k.again = 0, now.Add(time.Hour)
 	if !deadline.IsZero() {
 		// Its timers may be as slow as ours, and we come first.
@@ -111,18 +119,24 @@ func (k *keeper) tell(now, deadline time.Time, margin time.Duration) time.Time {
 			return true // never wait for a keeper that does not read
 		})
 	}
-	k.late = k.late || passed(before)
 	return k.again
 }
 
-// due says that the keeper was told nothing for so long that it has killed everybody:
-// we were stopped.
-func (k *keeper) due() bool {
-	return k.late || k.pid != 0 && passed(k.job.Until)
+// hasKilled reports whether a keeper has begun to kill the job, because the runner was stopped.
+// The report comes before the first kill, so it is there when the runner sees a process end.
+func (k *keeper) hasKilled() bool {
+	if k.killed || k.pid == 0 {
+		return k.killed
+	}
+	if conn, err := k.reports.SyscallConn(); err == nil {
+		_ = conn.Read(func(fd uintptr) bool {
+			n, _ := unix.Read(int(fd), make([]byte, 1))
+			k.killed = n > 0
+			return true // never wait
+		})
+	}
+	return k.killed
 }
-
-// passed reports whether the time of [job.Until] has come.
-func passed(until int64) bool { return until != 0 && monotonic() >= until }
 
 // Keep is the keeper's process: a program calls it when it is started with
 // [Spec.Keeper]. It returns when the runner is gone, and the job with it; an error says
@@ -132,6 +146,7 @@ func Keep() error {
 		return errNoRunner
 	}
 	signal.Ignore(unix.SIGINT, unix.SIGTERM, unix.SIGHUP, unix.SIGQUIT) // as is sent to all processes of a service
+	signal.Ignore(unix.SIGPIPE)                                         // A runner that is gone reads no report.
 	var j job
 	buf := make([]byte, 4096)
 	for rest := []byte(nil); ; {
@@ -173,13 +188,17 @@ func (j job) end(gone bool) {
 	if j.Name == "" {
 		return // nothing was begun
 	}
-	killed := make(map[int]bool)
+	killed, reported := make(map[int]bool), false
 	for quiet := 0; quiet < 20; time.Sleep(time.Millisecond) {
 		parent := os.Getppid()
 		quiet++
 		for _, p := range j.survey(parent) {
 			if !killed[p.pid] {
 				quiet = 0
+			}
+			if !reported && unix.Kill(p.pid, 0) == nil { // On macOS, a group of zombies refuses signals.
+				_, _ = unix.Write(1, []byte{'\n'})
+				reported = true
 			}
 			killed[p.pid] = true
 			unix.Kill(p.pid, unix.SIGKILL)

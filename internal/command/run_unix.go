@@ -226,7 +226,12 @@ func (r *runner) loop(ctx context.Context) {
 	defer timer.Stop()
 	for {
 		none := r.reap()
-		if r.exited && r.empty(none) || r.leaves() {
+		over := r.exited && r.empty(none)
+		if r.keeper.hasKilled() && !r.result.Lost {
+			r.result.Lost = true
+			r.warn("the command was killed, because this process was stopped until the lease ended")
+		}
+		if over || r.leaves() {
 			return
 		}
 		if r.exited && !r.relieved {
@@ -304,10 +309,6 @@ func (r *runner) reap() (none bool) {
 				r.stopped = status.StopSignal()
 			}
 		default:
-			if status.Signal() == unix.SIGKILL && r.keeper.due() && !r.tree.strangers[pid] && !r.result.Lost {
-				r.result.Lost = true
-				r.warn("the command was killed, because this process was stopped until the lease ended")
-			}
 			delete(r.tree.strangers, pid)
 			delete(r.killed, pid)
 			if pid == r.command && !r.exited {
