@@ -50,8 +50,8 @@ func TestCommandsReachAnEmbeddedPeer(t *testing.T) {
 		return stdout
 	}
 	at, credential := "--addr=unix:"+filepath.Join(dir, "conch.sock"), filepath.Join(dir, "credential")
-	run("encrypted", "status", at)
-	run("held", "why", "migrate", at)
+	run(", encrypted,", "status", at)
+	run("migrate is held", "why", "migrate", at)
 	run("conch-invite-", "invite", at)
 	run("", "backup", filepath.Join(dir, "backup"), at)
 	if err := os.WriteFile(credential, []byte(run("conch-client-", "invite", "--client", "billing", at)), 0o600); err != nil {

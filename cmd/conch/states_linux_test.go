@@ -159,7 +159,7 @@ func TestForcedLeave(t *testing.T) {
 	web2.run(0, joinedWeb1)
 	web2.says(exit.NoPeer, "conch leave", "conch peer", "--force")
 	web2.says(exit.OK, "conch leave --force --yes", "loses its keys", "conch remove web2")
-	web2.run(0, "! grep authorities"+web2Keys)
+	web2.run(0, "test -f"+web2Keys+" && ! grep authorities"+web2Keys)
 	web1.run(0, atWeb1+"remove web2")
 
 	// A voter and a damaged member are not told of --force.

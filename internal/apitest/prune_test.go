@@ -2,7 +2,6 @@ package apitest
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -94,7 +93,6 @@ func TestPruneJudgesAgain(t *testing.T) {
 		<-time.After(time.Minute)
 		hold, done := holdOf(t, c.Peer("b").Mutex("x")), make(chan struct{})
 		go func() { // This job waits ahead of Prune, and has no record yet.
-			succeed := func(context.Context, conch.Token) error { return nil }
 			if err := c.Peer("c").Mutex("x").Do(t.Context(), succeed, conch.Once("new")); err != nil {
 				t.Error(err)
 			}

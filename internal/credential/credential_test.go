@@ -58,7 +58,6 @@ func TestEnvironment(t *testing.T) {
 		t.Fatal(err)
 	}
 	system.SetHome(t, filepath.Dir(file))
-	t.Setenv("USERPROFILE", filepath.Dir(file))
 	invitation := "conch-invite-" + strings.Repeat("secret", 20)
 	for _, c := range []struct{ name, value, file, want string }{
 		{"the value", text, "", ""},

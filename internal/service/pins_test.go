@@ -218,7 +218,6 @@ func TestPinnedRevocationWaitsForTheLease(t *testing.T) {
 	})
 }
 
-// Every member has the key of the CA, so its signature must grant nothing.
 // A peer that is behind refuses a valid credential, as an older release does with a limited one. So a call
 // waits while the peer that has accepted the credential is silent, but not forever.
 func TestPinnedRefusalByAnotherPeerIsNotFinalAtOnce(t *testing.T) {
@@ -258,6 +257,7 @@ func TestPinnedRefusalByAnotherPeerIsNotFinalAtOnce(t *testing.T) {
 	}
 }
 
+// Every member has the key of the CA, so its signature must grant nothing.
 func TestPinnedPortChecksKindNameAndKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPinned(t).start("a")

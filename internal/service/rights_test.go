@@ -153,7 +153,6 @@ func serviceCalls() map[string]protoreflect.MethodDescriptor {
 // Every call is tried with every kind of limited credential, on each path into the service. Rules that
 // allow everything must change nothing.
 func TestRightsOfEveryCall(t *testing.T) {
-	longtest.Skip(t)
 	for name := range serviceCalls() {
 		if _, decided := callNeeds()[name]; !decided {
 			t.Errorf("%s has no row in callNeeds: decide what it needs from a limited credential", name)
@@ -161,9 +160,7 @@ func TestRightsOfEveryCall(t *testing.T) {
 	}
 	for name, text := range map[string]string{"no rules": "", "rules for anyone": "[[rule]]\nwho = 'anyone'\nlocks = '*'\nmay = ['take', 'ask', 'end', 'voters']"} {
 		t.Run(name, func(t *testing.T) {
-			if text != "" {
-				longtest.Skip(t)
-			}
+			longtest.Skip(t)
 			synctest.Test(t, func(t *testing.T) {
 				p := newPinned(t).obeying(text).start("a")
 				limits := []limit{{"voters", "*"}}

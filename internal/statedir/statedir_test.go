@@ -142,7 +142,6 @@ func TestStraysThatCannotStart(t *testing.T) {
 	} {
 		home := t.TempDir()
 		system.SetHome(t, home)
-		t.Setenv("USERPROFILE", home)
 		old := filepath.Join(home, ".conch", "earlier-name")
 		write(t, old, files)
 		path, err := Default()

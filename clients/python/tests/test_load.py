@@ -54,13 +54,16 @@ def test_try_cannot_tell_in_overload(proxy, connect, name):
 
 
 @pytest.mark.parametrize("timeout", [0, SOON])
-def test_a_client_without_holds_leaves_an_overloaded_peer(cluster, proxy, connect, name, timeout):
+def test_a_client_without_holds_leaves_an_overloaded_peer(
+    cluster, proxy, connect, name, timeout, monkeypatch
+):
     client = connect([proxy.addr, cluster.addr["b"]])
     with client.lock(f"{name}-held"):
         before, proxy.rules["Acquire"] = client.session, overloaded
         with pytest.raises(conch.CannotTell):
             client.lock(name, 0)
         assert client.session == before
+    monkeypatch.setattr(_acquiring, "_OVERLOAD_MIN", SOON)  # A try has time to open a session.
     client.lock(name, timeout).release()
     assert client.session.endswith(".b")
 

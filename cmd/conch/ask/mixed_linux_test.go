@@ -22,7 +22,7 @@ const releaseWithoutRights = "127a091d"
 // buildRelease builds the command of a commit from the git history.
 func buildRelease(t *testing.T, commit string) (binary string) {
 	dir := t.TempDir()
-	build := exec.Command("sh", "-ec", `git -C ../../.. archive -o "$1/source.tar" "$0"; cd "$1"; tar -xf source.tar; go build -o conch ./cmd/conch`, commit, dir)
+	build := exec.Command("sh", "-ec", `git -c "safe.directory=*" -C ../../.. archive -o "$1/source.tar" "$0"; cd "$1"; tar -xf source.tar; go build -o conch ./cmd/conch`, commit, dir)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building %s, which needs the git history: %v: %s", commit, err, out)
 	}

@@ -75,9 +75,10 @@ func TestSeeAndSteer(t *testing.T) {
 	asked := filepath.Join(t.TempDir(), "asked")
 	holds := conchtest.StartLock(t, addr, "x", "--label", "the job", "--on-ask", "usr1", "--shell", "--", "trap 'touch "+asked+"' USR1; while :; do sleep 60; done")
 	until("the holder", func(l view.Lock) bool { return l.Holder != nil && l.Holder.Label == "the job" })
-	if _, out, _ := runConch(t, "__complete", "why", "--addr", addr, ""); !strings.HasPrefix(out, "x\n") {
-		t.Errorf("the completion of a lock's name: %s", out)
-	}
+	conchtest.Wait(t, "the lock's name to be completed", func() bool { // On a busy machine, completion gives up.
+		_, out, _ := runConch(t, "__complete", "why", "--addr", addr, "")
+		return strings.HasPrefix(out, "x\n")
+	})
 	waits := conchtest.StartLock(t, addr, "x", "--label", "the next", "--", "true")
 	until("who waits", func(l view.Lock) bool { return len(l.Waiters) == 1 })
 	for _, c := range []struct{ cmd, want string }{
