@@ -87,7 +87,7 @@ func TestInviteOnWindows(t *testing.T) {
 	l.awaitPeer(atB)
 	l.says(exit.Denied, "private state directory", "invite", atB)
 	l.says(exit.OK, "conch-client-", "invite", "--client", "billing", atA)
-	l.says(exit.OK, "b", "remove", "b", atA)
+	l.says(exit.OK, "b is no longer a member", "remove", "b", atA)
 }
 
 // A directory that exists keeps its access list. If that admits others, its socket identifies nobody.
