@@ -75,10 +75,7 @@ func TestSeeAndSteer(t *testing.T) {
 	asked := filepath.Join(t.TempDir(), "asked")
 	holds := conchtest.StartLock(t, addr, "x", "--label", "the job", "--on-ask", "usr1", "--shell", "--", "trap 'touch "+asked+"' USR1; while :; do sleep 60; done")
 	until("the holder", func(l view.Lock) bool { return l.Holder != nil && l.Holder.Label == "the job" })
-	conchtest.Wait(t, "the lock's name to be completed", func() bool { // On a busy machine, completion gives up.
-		_, out, _ := runConch(t, "__complete", "why", "--addr", addr, "")
-		return strings.HasPrefix(out, "x\n")
-	})
+	awaitCompletion(t, addr, "x")
 	waits := conchtest.StartLock(t, addr, "x", "--label", "the next", "--", "true")
 	until("who waits", func(l view.Lock) bool { return len(l.Waiters) == 1 })
 	for _, c := range []struct{ cmd, want string }{
@@ -115,6 +112,16 @@ func TestSeeAndSteer(t *testing.T) {
 	if err := watch.Wait(); err != nil {
 		t.Errorf("why --watch: %v", err)
 	}
+}
+
+// awaitCompletion waits until a shell is offered the name of a lock. On a busy machine, a single try
+// may give up.
+func awaitCompletion(t *testing.T, addr, lock string) {
+	t.Helper()
+	conchtest.Wait(t, "the lock's name to be completed", func() bool {
+		_, out, _ := runConch(t, "__complete", "why", "--addr", addr, "")
+		return strings.HasPrefix(out, lock+"\n")
+	})
 }
 
 // steerRefuses tries what tells nobody anything.
