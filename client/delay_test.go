@@ -36,6 +36,9 @@ type slowNet struct {
 	peer     *conch.Peer
 	listener *virtual.Listener
 	work     sync.WaitGroup
+
+	// noDigests removes the digests from all changes of notes, so that only their order protects them.
+	noDigests bool
 }
 
 func newSlowNet(t *testing.T) *slowNet {
@@ -56,7 +59,7 @@ func newSlowNet(t *testing.T) *slowNet {
 }
 
 // client returns a program whose calls meet the fate that decide chooses. The calls of an
-// older program carry no sequence numbers.
+// older program carry neither sequence numbers nor digests.
 func (n *slowNet) client(older bool, decide func(method string) fate) *client.Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		far, err := n.listener.Dial(ctx)
@@ -142,10 +145,13 @@ func (n *slowNet) readFrame(in io.Reader, older bool) (frame []byte, method stri
 	}
 	requestAt := methodAt + 1 + int(frame[methodAt])
 	method = path.Base(string(frame[methodAt+1 : requestAt]))
-	if older && method == "Remember" {
+	if (older || n.noDigests) && method == "Remember" {
 		var r conchv1.RememberRequest
 		err := proto.Unmarshal(frame[requestAt:], &r)
-		if r.Sequence = 0; err == nil {
+		if older {
+			r.Sequence = 0
+		}
+		if r.Digest = nil; err == nil {
 			frame, err = proto.MarshalOptions{}.MarshalAppend(frame[:requestAt], &r)
 		}
 		if err != nil {

@@ -41,10 +41,11 @@ func (n *slowNet) checkFree() {
 
 // A note that arrives late undoes neither a later note nor a completed run.
 func TestLateNote(t *testing.T) {
-	for _, older := range []bool{false, true} {
+	for _, program := range []struct{ older, noDigests bool }{{}, {noDigests: true}, {older: true}} {
 		synctest.Test(t, func(t *testing.T) {
 			n, ctx := newSlowNet(t), t.Context()
-			c := n.client(older, firstCall("Remember", fate{delay: time.Second, cut: true}))
+			n.noDigests = program.noDigests
+			c := n.client(program.older, firstCall("Remember", fate{delay: time.Second, cut: true}))
 			hold := n.lock(c.Mutex("x"), conch.Once("december"))
 			err := errors.Join(hold.SetNote(ctx, []byte("first")), hold.SetNote(ctx, []byte("second")), hold.Complete(ctx))
 			<-time.After(2 * time.Second)
@@ -52,10 +53,10 @@ func TestLateNote(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := n.peer.Mutex("x").Lock(ctx, conch.Once("december")); !errors.Is(err, conch.ErrDone) {
-				t.Fatalf("older %t: the next run gets %v, want ErrDone", older, err)
+				t.Fatalf("%+v: the next run gets %v, want ErrDone", program, err)
 			}
 			if note, err := n.lock(n.peer.Mutex("x")).Note(ctx); string(note) != "second" {
-				t.Errorf("older %t: the next holder reads %q, %v", older, note, err)
+				t.Errorf("%+v: the next holder reads %q, %v", program, note, err)
 			}
 		})
 	}
@@ -135,6 +136,7 @@ func TestRandomLateCalls(t *testing.T) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := &lateRun{slowNet: newSlowNet(t), writes: make(map[*conch.Hold]bool), done: make(map[string]bool)}
+				r.noDigests = seed%2 == 0
 				var programs sync.WaitGroup
 				for i := range uint64(3) {
 					c := r.client(i == 0, randomFates(rand.New(rand.NewPCG(seed, 2*i)), i == 0))

@@ -20,7 +20,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a step counts before the notes are copied", "WouldLoseNotes", "../state/State.NoteVoters", "!s.blank || !slices.Contains(voters, self) && !votesIn(last, self)", "true"},
 	{"a former voter drops notes that it has not passed on", "HasNotPassedOn", "../state/State.NoteVoters", " && !votesIn(last, self)", ""},
 	{"nobody looks whether it is done", "Every|OnceMore", "../memo/Memo.success", "if same(done.GetKey()) {", `if same("") {`},
-	{"it runs if that is not known", "OnceMore", "../../Hold.undone", `return fmt.Errorf("%w: cannot tell whether %s has already run: %w", ErrNoRecord, what, err)`, "return nil"},
+	{"it runs if that is not known", "OnceMore", "../../Hold.undone", `return fmt.Errorf("%w: cannot tell whether %s has already run: %w", ErrNoRecord, what, err)`, "_ = what\nreturn nil"},
 	{"it runs although its record cannot be kept", "RecordCannotBeKept", "../../Hold.begin", `return fmt.Errorf("%w: cannot record the start of %q: %w", ErrNoRecord, r.Key, err)`, "return nil"},
 	{"a run that was told to stop counts as done", "ToldToStop", "../../Hold.finish", "err == nil && ctx.Err() != nil", "false"},
 	{"a loss while looking ends the wait", "OnceMore", "../../Mutex.acquireForRun", "errors.Is(err, ErrLost) && ctx.Err() == nil", "errors.Is(err, ErrLost) && ctx.Err() != nil"},

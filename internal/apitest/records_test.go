@@ -260,11 +260,11 @@ func TestBackupOfManyPages(t *testing.T) {
 		note := func(i int) string { return fmt.Sprintf("%4000d", i) }
 		old := threeVoters(t)
 		for part, absent := range []string{"a", "b", "c"} {
-			old.Stop(absent)
+			old.Cut(absent) // After a restart, the voter would copy what it has missed.
 			for i := part; i < locks; i += 3 {
 				setNote(t, old.Peer("d"), fmt.Sprint(i*i), note(i))
 			}
-			old.Restart(absent)
+			old.Heal()
 			old.Settle()
 		}
 		old.Stop("b")

@@ -1,6 +1,7 @@
 package join_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -57,9 +58,11 @@ func (w *world) wantWhole() {
 	}
 }
 
-// startCopy starts a member on the machine "copy".
+// startCopy starts a member on the machine "copy". It gives up if the voters keep putting the copy off.
 func (w *world) startCopy(name string) (*conch.Peer, error) {
-	p, err := w.JoinOn(w.t.Context(), "copy", conch.Config{Name: name, Logger: slog.New(slog.DiscardHandler)})
+	ctx, cancel := context.WithTimeout(w.t.Context(), 10*time.Minute)
+	defer cancel()
+	p, err := w.JoinOn(ctx, "copy", conch.Config{Name: name, Logger: slog.New(slog.DiscardHandler)})
 	if err == nil {
 		w.peers["copy"] = p
 	}

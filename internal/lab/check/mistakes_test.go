@@ -49,7 +49,7 @@ var mistakes = []struct{ what, in, old, new string }{
 	{"who may have been inside was", "checker.crowd", "return a.meets(b).together() || b.meets(a).together()", "return true"},
 	{"what each was inside beside, all were inside beside", "crowd.among", "return !related(y, h)", "return y == x.last && !related(y, h)"},
 	{"a hold that lets others in goes on as before", "checker.extend", "if e.Share != (algo.Share{}) {", "if false {"},
-	{"a hold that lets others in has always done so", "checker.downgrade", "\tc.end(l, t, h, exited, e)\n", "\tif h.share = e.Share; true {\n\t\treturn\n\t}\n"},
+	{"a hold that lets others in has always done so", "checker.downgrade", "\tc.end(l, t, h, exited, e)\n", "\tif h.share = e.Share; true {\n\t\treturn h\n\t}\n"},
 	{"whom an earlier sharer has followed does not matter", "checker.meet", "range earlier.behind", "range earlier.behind[:0]"},
 	{"clocks say nothing of the tokens of sharers", "checker.finish", "c.sharedTokens(l)", ""},
 	{"a sharer may have a lower token than a hold that excludes it", "checker.token", "x.took.Excludes(h.took) || ", ""},

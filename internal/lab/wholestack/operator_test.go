@@ -353,9 +353,19 @@ func (o *operator) mend() {
 	for _, peer := range o.names {
 		if o.world.SetFull(peer, false); peer != o.empty && (o.down[peer] || o.cluster.Peer(peer).Err() != nil) {
 			o.start(peer)
+			o.visitAfterWipe()
 		}
 	}
 	o.background.Wait()
+}
+
+// visitAfterWipe pays a visit if a disk is lost and some peers are still down. The peers that run
+// may then be a majority in which none has the latest records.
+func (o *operator) visitAfterWipe() {
+	if o.wiped != "" && len(o.down) > 0 {
+		o.wait(firstTTL)
+		o.visit()
+	}
 }
 
 // repair ends all faults, does what the manual asks for after them, and waits until all is well.
