@@ -52,7 +52,7 @@ volume=$(kubectl get pvc state-conch-0 -o 'jsonpath={.spec.volumeName}')
 manual 'kubernetes: volume'
 await_peers 3
 [ "$(kubectl get pvc state-conch-0 -o 'jsonpath={.spec.volumeName}')" != "$volume" ] || fail "conch-0 still has its volume"
-prints 'survives 1 failure' at conch-0 status
+soon prints 'survives 1 failure' at conch-0 status
 prints before at conch-0 note get kept
 expect_held
 
