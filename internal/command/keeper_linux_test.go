@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -120,6 +121,27 @@ func TestRunnerStoppedAfterCommand(t *testing.T) {
 	}
 }
 
+func init() { //nolint:gochecknoinits // Only during initialization is the goroutine sure to be on the main thread.
+	if os.Getenv("COMMAND_ROLE") == "end the main thread" {
+		_, _, _ = unix.Syscall(unix.SYS_EXIT, 0, 0, 0) // The other threads of the runtime remain.
+	}
+}
+
+// A process whose main thread has ended looks like a zombie, but its other threads still work.
+func TestKeeperKillsWithoutMainThread(t *testing.T) {
+	t.Parallel()
+	r := startRun(t, []string{"COMMAND_TTL=1s"}, "sh", "-c", `echo $$; COMMAND_ROLE="end the main thread" exec "$0"`, executablePath(t))
+	command := r.pid()
+	eventually(t, "the main thread has ended", func() bool { return state(command) == 'Z' })
+	r.signal(unix.SIGSTOP)
+	defer r.wait()
+	defer r.signal(unix.SIGCONT)
+	eventually(t, "the other threads are dead", func() bool {
+		threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", command))
+		return len(threads) <= 1
+	})
+}
+
 // The time that a dead keeper was last told does not make a later kill its work.
 func TestKillAfterDeadKeeper(t *testing.T) {
 	longtest.Skip(t)
@@ -182,17 +204,16 @@ func TestKeeperTold(t *testing.T) {
 	k := keeper{pid: 1, news: news, timer: slow}
 	lines := json.NewDecoder(told)
 	for _, rest := range []time.Duration{10 * time.Second, time.Second, 100 * ms} {
-		now := time.Now()
+		before, now := monotonic(), time.Now()
 		margin := min(maxMargin, rest/10)
 		k.again = time.Time{}
-		before := monotonic()
 		again := k.tell(now, now.Add(rest), margin)
 		after := monotonic()
 		var got job
 		if err := lines.Decode(&got); err != nil {
 			t.Fatal(err)
 		}
-		if least, most := before+int64(slow(rest-margin)), after+int64(slow(rest)); got.Until < least || got.Until > most {
+		if least, most := before-(after-before)+int64(slow(rest-margin)), after+int64(slow(rest)); got.Until < least || got.Until > most {
 			t.Errorf("%v are left, and it kills after %v", rest, time.Duration(got.Until-before))
 		}
 		if until := again.Sub(now); until > rest/2 || until < rest/5 {
@@ -203,8 +224,13 @@ func TestKeeperTold(t *testing.T) {
 		}
 	}
 	k.again = time.Time{}
-	k.tell(time.Now(), time.Time{}, 0)
+	k.tell(time.Now().Add(-time.Minute), time.Now().Add(time.Second), 0)
 	var got job
+	if err := lines.Decode(&got); err != nil || got.Until > monotonic()+int64(time.Second) {
+		t.Errorf("after a stall, the keeper kills later than the lease ends: %+v, %v", got, err)
+	}
+	k.again, got = time.Time{}, job{}
+	k.tell(time.Now(), time.Time{}, 0)
 	if err := lines.Decode(&got); err != nil || got.Until != 0 {
 		t.Errorf("without a lease: %+v, %v", got, err)
 	}

@@ -108,9 +108,10 @@ func (k *keeper) tell(now, deadline time.Time, margin time.Duration) time.Time {
 	k.job.Until, k.again = 0, now.Add(time.Hour)
 	if !deadline.IsZero() {
 		// Its timers may be as slow as ours, and we come first.
-		rest := deadline.Sub(now)
-		k.job.Until = monotonic() + int64(k.timer(rest-margin/2))
-		k.again = now.Add(max(rest/3, killEvery))
+		from := monotonic() // A stall between the two readings can only make the keeper early.
+		rest := time.Until(deadline)
+		k.job.Until = from + int64(k.timer(rest-margin/2))
+		k.again = now.Add(max(deadline.Sub(now)/3, killEvery))
 	}
 	line, _ := json.Marshal(k.job)
 	if conn, err := k.news.SyscallConn(); err == nil {
@@ -130,6 +131,7 @@ func (k *keeper) hasKilled() bool {
 	}
 	if conn, err := k.reports.SyscallConn(); err == nil {
 		_ = conn.Read(func(fd uintptr) bool {
+			_ = unix.SetNonblock(int(fd), true) // Go leaves a pipe blocking if its poller is full.
 			n, _ := unix.Read(int(fd), make([]byte, 1))
 			k.killed = n > 0
 			return true // never wait

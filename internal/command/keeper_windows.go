@@ -11,7 +11,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// keeperEnv tells a keeper the name of the job, and the handles that it has inherited: the timer and the runner.
+// keeperEnv tells a keeper the name of the job, and the handles that it has inherited: the timer, the
+// event and the runner.
 const keeperEnv = "CONCH_KEEPER"
 
 // keeper is a process that kills the job when the runner has ended, or when a timer expires. The
@@ -24,6 +25,7 @@ const keeperEnv = "CONCH_KEEPER"
 type keeper struct {
 	cmd   *exec.Cmd
 	timer windows.Handle
+	kills windows.Handle // The keeper sets this event before it kills. Unlike the timer, it is never reset.
 	ended chan struct{}
 }
 
@@ -43,8 +45,13 @@ func startKeeper(args []string, jobName string) (*keeper, error) {
 		return nil, os.NewSyscallError("CreateWaitableTimer", err)
 	}
 	k := &keeper{cmd: exec.Command(self, args...), timer: windows.Handle(timer), ended: make(chan struct{})}
-	if err := k.start(jobName, k.timer, windows.CurrentProcess()); err != nil {
+	if k.kills, err = windows.CreateEvent(nil, manualReset, 0, nil); err != nil {
 		closeHandle(k.timer)
+		return nil, os.NewSyscallError("CreateEvent", err)
+	}
+	if err := k.start(jobName, k.timer, k.kills, windows.CurrentProcess()); err != nil {
+		closeHandle(k.timer)
+		closeHandle(k.kills)
 		return nil, err
 	}
 	go func() {
@@ -92,8 +99,8 @@ func (k *keeper) due() bool {
 	if k == nil {
 		return false
 	}
-	event, err := windows.WaitForSingleObject(k.timer, 0)
-	return err == nil && event == windows.WAIT_OBJECT_0
+	event, err := windows.WaitForMultipleObjects([]windows.Handle{k.timer, k.kills}, false, 0)
+	return err == nil && event != uint32(windows.WAIT_TIMEOUT)
 }
 
 // end ends the process, and leaves the job as it is.
@@ -102,6 +109,7 @@ func (k *keeper) end() {
 		_ = k.cmd.Process.Kill() // It may have ended already.
 		<-k.ended
 		closeHandle(k.timer)
+		closeHandle(k.kills)
 	}
 }
 
@@ -109,13 +117,14 @@ func (k *keeper) end() {
 // when it has killed the job. An error says that no runner has started it.
 func Keep() error {
 	var jobName string
-	var timer, runner windows.Handle
-	if _, err := fmt.Sscan(os.Getenv(keeperEnv), &jobName, &timer, &runner); err != nil {
+	var timer, kills, runner windows.Handle
+	if _, err := fmt.Sscan(os.Getenv(keeperEnv), &jobName, &timer, &kills, &runner); err != nil {
 		return errNoRunner
 	}
 	if _, err := windows.WaitForMultipleObjects([]windows.Handle{timer, runner}, false, windows.INFINITE); err != nil {
 		return errNoRunner
 	}
+	_ = windows.SetEvent(kills) // The job has to end in any case.
 	j, ok := openJob(jobName, jobTerminate)
 	if !ok {
 		return nil // The job has ended with its last handle.

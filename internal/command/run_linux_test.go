@@ -342,6 +342,11 @@ func TestNotStarted(t *testing.T) {
 	if got := c.Run(ctx, &leaseHold{ctx: t.Context()}); got.Lost || !errors.Is(got.Err, context.Canceled) || got.Code != 143 {
 		t.Errorf("the context ends while signals are handed over: %+v", got)
 	}
+	ends := &leaseHold{}
+	ends.ctx, c.spec.Listening = context.WithCancel(t.Context())
+	if got := c.Run(t.Context(), ends); !got.Lost || !errors.Is(got.Err, errEnded) {
+		t.Errorf("the hold ends while the start is prepared: %+v", got)
+	}
 	if _, err := os.Stat(c.argv[1]); err == nil {
 		t.Error("it was started")
 	}

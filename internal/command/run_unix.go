@@ -73,9 +73,7 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 		signals: make(chan os.Signal, 64), children: make(chan os.Signal, 1), killed: make(map[int]bool), passed: make(map[syscall.Signal]bool),
 		keeper: keeper{args: c.spec.Keeper, timer: c.spec.Timer},
 	}
-	if o, _ := r.look(time.Now()); o != carryOn {
-		return Result{Code: 128 + int(unix.SIGTERM), Lost: true, Err: errEnded}
-	}
+	r.look(time.Now()) // The keeper's margin depends on what the watch has seen.
 	r.listen()
 	defer signal.Stop(r.signals)
 	defer signal.Stop(r.children)
@@ -100,6 +98,9 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	defer r.keeper.end()
 	env = append(slices.Clip(env), name)
 	c.heed()
+	if o, _ := r.look(time.Now()); o != carryOn { // The hold may have ended during the preparations.
+		return Result{Code: 128 + int(unix.SIGTERM), Lost: true, Err: errEnded}
+	}
 	if err := r.start(c, environment(os.Environ(), env)); err != nil {
 		return Result{Code: err.Code, Err: err}
 	}

@@ -211,13 +211,15 @@ func parseStat(line []byte) (p process, ok bool) {
 		return p, false
 	}
 	fields := bytes.Fields(line[to+1:])
-	if len(fields) < 4 {
+	const threadsField = 17 // num_threads in proc(5), counted from the state
+	if len(fields) <= threadsField {
 		return p, false
 	}
 	p.name = string(line[from+1 : to])
 	switch fields[0][0] {
-	case 'Z', 'X':
-		p.dead = true
+	case 'Z', 'X': // That is the state of the main thread, which others may outlive.
+		threads := string(fields[threadsField])
+		p.dead = threads == "0" || threads == "1"
 	case 'T', 't':
 		p.stopped = true
 	}
