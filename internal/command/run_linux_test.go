@@ -85,6 +85,7 @@ func TestStreams(t *testing.T) {
 	in, _ := pipe(t)
 	bare := exec.Command("bash", "-c", list)
 	bare.Stdin, bare.Stderr = in, os.Stderr
+	bare.ExtraFiles = []*os.File{nil, nil} // In the runner, its own pipes replace whatever the test has inherited.
 	out, err := bare.Output()
 	if err != nil {
 		t.Fatal(err)
