@@ -128,18 +128,32 @@ func init() { //nolint:gochecknoinits // Only during initialization is the gorou
 }
 
 // A process whose main thread has ended looks like a zombie, but its other threads still work.
-func TestKeeperKillsWithoutMainThread(t *testing.T) {
+func TestWithoutMainThread(t *testing.T) {
 	t.Parallel()
-	r := startRun(t, []string{"COMMAND_TTL=1s"}, "sh", "-c", `echo $$; COMMAND_ROLE="end the main thread" exec "$0"`, executablePath(t))
-	command := r.pid()
-	eventually(t, "the main thread has ended", func() bool { return state(command) == 'Z' })
+	const worker = `echo $$; COMMAND_ROLE="end the main thread" exec "$0"`
+	r := startRun(t, []string{"COMMAND_TTL=1s"}, "setsid", "-f", "sh", "-c", worker, executablePath(t))
+	pid := r.pid()
+	t.Cleanup(func() {
+		if t.Failed() {
+			_ = unix.Kill(pid, unix.SIGKILL)
+		}
+	})
+	eventually(t, "the main thread has ended", func() bool { return state(pid) == 'Z' })
+	if err := unix.Kill(pid, unix.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the worker counts as stopped", func() bool {
+		return slices.ContainsFunc(processes(), func(p process) bool { return p.pid == pid && p.stopped && !p.dead })
+	})
 	r.signal(unix.SIGSTOP)
-	defer r.wait()
-	defer r.signal(unix.SIGCONT)
-	eventually(t, "the other threads are dead", func() bool {
-		threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", command))
+	eventually(t, "the keeper has killed the other threads", func() bool {
+		threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 		return len(threads) <= 1
 	})
+	r.signal(unix.SIGCONT)
+	if got := r.wait(); !got.Lost {
+		t.Errorf("%+v", got)
+	}
 }
 
 // The time that a dead keeper was last told does not make a later kill its work.

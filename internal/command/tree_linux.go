@@ -16,6 +16,7 @@ import (
 // process is one of the machine, as /proc tells.
 type process struct {
 	pid, parent, group, session int
+	thread                      int // a thread that lives, unless the process is dead
 	name                        string
 	stopped, dead               bool
 }
@@ -103,11 +104,11 @@ func (j job) survey(parent int) []process {
 }
 
 // has reports whether a process is in the job's group, or has the job in its environment.
-func (j job) has(p process) bool { return j.Group != 0 && p.group == j.Group || j.named(p.pid) }
+func (j job) has(p process) bool { return j.Group != 0 && p.group == j.Group || j.named(p.thread) }
 
-// named says that a process has the job in its environment.
-func (j job) named(pid int) bool {
-	text, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/environ")
+// named says that the process of a thread has the job in its environment.
+func (j job) named(thread int) bool {
+	text, _ := os.ReadFile("/proc/" + strconv.Itoa(thread) + "/environ")
 	for _, entry := range strings.Split(string(text), "\x00") {
 		if jobs, ok := strings.CutPrefix(entry, jobEnv+"="); ok {
 			return slices.Contains(strings.Fields(jobs), j.Name)
@@ -184,10 +185,27 @@ func processes() []process {
 			continue
 		}
 		if p, ok := readStat("/proc/"+name+"/stat", buf); ok {
-			list = append(list, p)
+			list = append(list, p.withThread(buf))
 		}
 	}
 	return list
+}
+
+// withThread finds a living thread of a process, and takes the state from that thread. The main thread
+// may end before the others, and /proc then shows a zombie without an environment.
+func (p process) withThread(buf []byte) process {
+	if p.thread = p.pid; !p.dead {
+		return p
+	}
+	dir := "/proc/" + strconv.Itoa(p.pid) + "/task/"
+	threads, _ := os.ReadDir(dir)
+	for _, entry := range threads {
+		if t, ok := readStat(dir+entry.Name()+"/stat", buf); ok && !t.dead {
+			p.thread, p.stopped, p.dead = t.pid, t.stopped, false
+			break
+		}
+	}
+	return p
 }
 
 // readStat reads "PID (NAME) STATE PARENT GROUP SESSION ...". The name may have
@@ -211,15 +229,13 @@ func parseStat(line []byte) (p process, ok bool) {
 		return p, false
 	}
 	fields := bytes.Fields(line[to+1:])
-	const threadsField = 17 // num_threads in proc(5), counted from the state
-	if len(fields) <= threadsField {
+	if len(fields) < 4 {
 		return p, false
 	}
 	p.name = string(line[from+1 : to])
 	switch fields[0][0] {
-	case 'Z', 'X': // That is the state of the main thread, which others may outlive.
-		threads := string(fields[threadsField])
-		p.dead = threads == "0" || threads == "1"
+	case 'Z', 'X':
+		p.dead = true
 	case 'T', 't':
 		p.stopped = true
 	}
