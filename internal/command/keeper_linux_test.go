@@ -63,7 +63,7 @@ func TestKilled(t *testing.T) {
 			if rest, err := io.ReadAll(r.out); err != nil { // there is an end when all have ended
 				t.Errorf("somebody lives: %v, after %.100q", err, rest)
 			}
-			if s := state(stranger); s == 0 || s == 'Z' {
+			if !spared(t, stranger) {
 				t.Error("the stranger is dead")
 			}
 		})

@@ -316,7 +316,7 @@ func TestStrangers(t *testing.T) {
 		r.expect(20, "ready")
 		r.order("stay")
 		r.inTime(r.wait())
-		if s := state(stranger); s == 0 || s == 'Z' {
+		if !spared(t, stranger) {
 			t.Error("the stranger is dead")
 		}
 	})

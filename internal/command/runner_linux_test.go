@@ -221,6 +221,19 @@ func eventually(t *testing.T, what string, so func() bool) {
 	}
 }
 
+// spared reports whether nobody has killed a process, and leaves the process stopped. A process that
+// was just killed can still look alive, but it does not stop any more.
+func spared(t *testing.T, pid int) bool {
+	t.Helper()
+	_ = unix.Kill(pid, unix.SIGSTOP)
+	var s byte
+	eventually(t, "the process stops or ends", func() bool {
+		s = state(pid)
+		return s == 'T' || s == 'Z' || s == 0
+	})
+	return s == 'T'
+}
+
 // state returns the state of a process as /proc has it, or 0.
 func state(pid int) byte {
 	line, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")

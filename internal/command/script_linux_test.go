@@ -174,13 +174,15 @@ func TestStopTypedWithoutJobControl(t *testing.T) {
 func TestOthersInScript(t *testing.T) {
 	system.SkipUnderQemu(t, noSubreaper)
 	t.Parallel()
+	// The runner passes on a signal only after it has told the keeper about the command.
+	const killRunner = "trap 'kill -KILL $PPID' USR1; kill -USR1 $PPID; wait; exec sleep 1000"
 	for name, c := range map[string]struct {
 		ends bool // the hold
 		last string
 		code int
 	}{
 		"the hold has ended":    {true, "exec sleep 1000", 137},
-		"the runner is killed":  {false, "kill -KILL $PPID; exec sleep 1000", 137},
+		"the runner is killed":  {false, killRunner, 137},
 		"all are told to end":   {false, "trap - TERM; kill -TERM $$", 143},
 		"the command has ended": {true, "exit 3", 3},
 	} {
@@ -191,7 +193,7 @@ func TestOthersInScript(t *testing.T) {
 				t.Fatal(err)
 			}
 			s := startShell(t, "COMMAND_KILL_AFTER=100ms", "COMMAND_ORDERS="+orders)
-			command := script(t, "trap '' TERM; echo command=$$; sleep 1000 & echo inside=$!; setsid sleep 1000 & echo outside=$!; "+c.last)
+			command := script(t, "trap '' TERM USR1; echo command=$$; sleep 1000 & echo inside=$!; setsid sleep 1000 & echo outside=$!; "+c.last)
 			s.typed("bash " + script(t, "(sleep 1000 & echo other=$!); $run bash "+command+"; echo ended=$?; read -r x") + "\n")
 			other := s.number("other")
 			defer unix.Kill(other, unix.SIGKILL)
@@ -211,7 +213,7 @@ func TestOthersInScript(t *testing.T) {
 			for _, pid := range job {
 				eventually(t, "all of the job are dead", func() bool { return state(pid) == 0 || state(pid) == 'Z' })
 			}
-			if got := state(other); got == 0 || got == 'Z' {
+			if !spared(t, other) {
 				t.Error("the other one is dead")
 			}
 		})

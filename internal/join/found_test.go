@@ -149,6 +149,17 @@ func TestNoFoundingWhileOldPeersCall(t *testing.T) {
 	})
 }
 
+// If any host could found the cluster, two of them could do so at the same moment.
+func TestOnlyTheFirstHostFounds(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		stop := w.callLikeAPeer("a") // The calls keep a from founding.
+		defer stop()
+		if why := w.wantWaiting(foundingFile("a.invalid", "b.invalid"), "b", "a"); !strings.Contains(why, "a.invalid:7400 has not founded") {
+			t.Errorf("b waits because: %s", why)
+		}
+	})
+}
+
 // The peers of an earlier cluster may have run for the first two seconds of Init without calling.
 func TestFounderOutwaitsEarlierLeases(t *testing.T) {
 	for ttl, within := range map[time.Duration]time.Duration{2 * time.Second: 6 * time.Second, conch.DefaultTTL: 8 * time.Second, time.Minute: 65 * time.Second} {

@@ -63,7 +63,7 @@ func TestMistakes(t *testing.T) {
 		{"a claim keeps no machine out", "LocalRunsOnOneMachine", "../state/checkClaim", "thisMachine().is(owner)", "true"},
 		{"a founder does not hear TLS", "InitHearsOldPeers", "vacancy.answer", "[]string{linkProtocol}", `[]string{""}`},
 		{"a silent host counts as empty", "FoundingFile", "joiner.round", "case len(reasons) > 0:", "case false:"},
-		{"every host founds", "HostsFindTheirEntries", "joiner.round", " || answers[0]().key != j.keys.Key.fingerprint()", ""},
+		{"every host founds", "OnlyTheFirstHostFounds", "joiner.round", " || answers[0]().key != j.keys.Key.fingerprint()", ""},
 		{"an old file founds", "OldFileFoundsNothing", "joiner.foundFromFile", "age.Abs() >= foundingTime", "age < 0"},
 		{"one machine answers for two hosts", "OneMachineDoesNotAnswerForAnother", "joiner.foundFromFile", "; twice {", "; twice && false {"},
 		{"a member without its state founds", "MemberWithoutItsStateFile", "Found", "e.former.State == Joined", "false"},
