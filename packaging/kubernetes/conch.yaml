@@ -94,7 +94,7 @@ spec:
             timeoutSeconds: 5
           resources:
             requests: {cpu: 100m, memory: 64Mi}
-            limits: {memory: 768Mi} # enough for a full store of notes and job records
+            limits: {memory: 1Gi} # enough for a full store of notes and job records
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
