@@ -14,9 +14,9 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/records"
 )
 
 // survivorTask describes the only voter of a cluster whose other members are dead.
@@ -41,7 +41,7 @@ func survivorChild(in io.Reader, out io.Writer) error {
 		return err
 	}
 	defer func() { _ = peer.Close() }() // Its directory is temporary.
-	_, err = env.Open(peer).Voters.Amend(ctx, records.Author{By: "bench"}, func(c algo.Configuration) (algo.Configuration, error) {
+	_, err = env.Open(peer).Voters.Amend(ctx, audit.Author{By: "bench"}, func(c algo.Configuration) (algo.Configuration, error) {
 		var dead []algo.Member
 		for i := range task.Dead {
 			dead = append(dead, algo.Member{Name: algo.PeerName(fmt.Sprintf("dead%04d", i)), Addr: task.DeadAddr, Key: algo.Key{1, byte(i), byte(i >> 8)}})

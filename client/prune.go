@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/records"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -19,7 +20,7 @@ func (c *Client) Prune(ctx context.Context, what conch.Pruning, r conch.Request)
 	return c.editor().Prune(ctx, what, r)
 }
 
-func (s remoteRecords) Prune(ctx context.Context, p records.Pruning, by records.Author) (view.Pruned, error) {
+func (s remoteRecords) Prune(ctx context.Context, p records.Pruning, by audit.Author) (view.Pruned, error) {
 	request := &conchv1.PruneRequest{Prefix: p.Prefix, Notes: p.Notes, Jobs: p.Jobs, OlderThan: durationpb.New(p.OlderThan), DryRun: p.DryRun, Author: authorOf(by)}
 	answer, err := ask(ctx, s.c, conchv1connect.NewRecordsClient, recent(conchv1connect.RecordsClient.Prune), request)
 	return view.Pruned{Removed: int(answer.GetRemoved()), Busy: int(answer.GetBusy())}, err

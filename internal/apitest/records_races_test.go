@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/locker"
 	"github.com/conchlock/conch/internal/memo"
@@ -103,7 +104,7 @@ func TestNoteDuringTheHoldersChange(t *testing.T) {
 		tries := 0
 		err = h.Remember(t.Context(), func(m *memo.Memo) error {
 			if tries++; tries == 1 {
-				if _, err := env.Open(c.Peer("b")).Records.Edit(t.Context(), records.Edit{Kind: records.SetNote, Lock: "x", Token: h.Token(), Note: []byte("kept")}, records.Author{By: "me"}); err != nil {
+				if _, err := env.Open(c.Peer("b")).Records.Edit(t.Context(), records.Edit{Kind: records.SetNote, Lock: "x", Token: h.Token(), Note: []byte("kept")}, audit.Author{By: "me"}); err != nil {
 					return err
 				}
 			}

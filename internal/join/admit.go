@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/voters"
 )
 
@@ -85,7 +85,7 @@ func (m *Member) decide(a *applicant, r reply) {
 func (m *Member) admitBatch() {
 	batch := m.joiners.all()
 	var refused []error
-	next, err := m.cluster.Load().AmendAdmitting(m.ctx, records.Author{By: "conch join"}, func(c algo.Configuration) (next algo.Configuration, admitted []voters.Joiner, _ error) {
+	next, err := m.cluster.Load().AmendAdmitting(m.ctx, audit.Author{By: "conch join"}, func(c algo.Configuration) (next algo.Configuration, admitted []voters.Joiner, _ error) {
 		batch = m.joiners.all()
 		joiners := make([]voters.Joiner, len(batch))
 		for i, a := range batch {

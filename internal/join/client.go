@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/certs"
 	"github.com/conchlock/conch/internal/credential"
 	"github.com/conchlock/conch/internal/invite"
-	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/internal/voters"
 	"github.com/conchlock/conch/view"
@@ -29,7 +29,7 @@ type ClientInvite struct {
 
 // InviteClient returns a new credential once the voters have agreed on it. The client's private key
 // is in that string and nowhere else.
-func (m *Member) InviteClient(ctx context.Context, o ClientInvite, by records.Author) (string, error) {
+func (m *Member) InviteClient(ctx context.Context, o ClientInvite, by audit.Author) (string, error) {
 	if m == nil {
 		return "", errUnpinned
 	}

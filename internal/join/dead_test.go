@@ -10,8 +10,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/virtual"
 )
@@ -35,7 +35,7 @@ func (w *world) addGhosts(n int) (names []string) {
 		names = append(names, fmt.Sprintf("ghost%03d", i))
 		ghosts = append(ghosts, algo.Member{Name: algo.PeerName(names[i]), Addr: virtual.Addr(names[i]), Key: algo.Key{1, byte(i), byte(i >> 8)}})
 	}
-	must(env.Open(w.peers["a"]).Voters.Amend(w.t.Context(), records.Author{By: "test"}, func(c algo.Configuration) (algo.Configuration, error) {
+	must(env.Open(w.peers["a"]).Voters.Amend(w.t.Context(), audit.Author{By: "test"}, func(c algo.Configuration) (algo.Configuration, error) {
 		c.Members = slices.Concat(c.Members, ghosts)
 		return c, nil
 	}))

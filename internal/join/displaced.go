@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/backoff"
 	"github.com/conchlock/conch/internal/ownaddr"
-	"github.com/conchlock/conch/internal/records"
 )
 
 // This file has what a running member does about its own address.
@@ -83,7 +83,7 @@ func (m *Member) mustRestart(replies []reply) bool {
 // announce brings the member's addresses up to date in the configuration. That needs a majority,
 // which a displaced member has only if an operator has vouched for it.
 func (m *Member) announce() {
-	by := records.Author{By: m.ownKeys().Name, Reason: "its address has changed"}
+	by := audit.Author{By: m.ownKeys().Name, Reason: "its address has changed"}
 	cluster, pauses := m.cluster.Load(), backoff.Backoff{Min: askEvery, Max: askLongest}
 	for m.unannounced() && pauses.Wait(m.ctx) && cluster.Node.Err() == nil {
 		// The loop sees whether it has worked.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/invite"
-	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/voters"
 	"github.com/conchlock/conch/view"
 )
@@ -40,7 +40,7 @@ type Invite struct {
 }
 
 // Invite returns a new invitation once the voters have agreed on it.
-func (m *Member) Invite(ctx context.Context, o Invite, by records.Author) (string, error) {
+func (m *Member) Invite(ctx context.Context, o Invite, by audit.Author) (string, error) {
 	switch {
 	case m == nil:
 		return "", errUnpinned
@@ -128,7 +128,7 @@ func (m *Member) Invitations() ([]view.Invitation, error) {
 }
 
 // Leave removes this member. Its peer stops once a majority of the voters has stored that.
-func (m *Member) Leave(ctx context.Context, by records.Author) (view.Removed, error) {
+func (m *Member) Leave(ctx context.Context, by audit.Author) (view.Removed, error) {
 	if m == nil {
 		return view.Removed{}, errUnpinned
 	}
@@ -137,7 +137,7 @@ func (m *Member) Leave(ctx context.Context, by records.Author) (view.Removed, er
 
 // Remove deletes the keys of members. If they are compromised, the last version replaces the CA and
 // revokes all invitations and credentials.
-func (m *Member) Remove(ctx context.Context, names []string, compromised bool, by records.Author) (view.Removed, error) {
+func (m *Member) Remove(ctx context.Context, names []string, compromised bool, by audit.Author) (view.Removed, error) {
 	if m == nil {
 		return view.Removed{}, errUnpinned
 	}

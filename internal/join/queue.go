@@ -9,8 +9,8 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/records"
 )
 
 // queue has the requests that wait for the next version. Each version takes a TTL, so one serves many.
@@ -63,7 +63,7 @@ func (q *queue[T]) serve(ctx context.Context, batch func()) {
 
 // entry is an invitation or a credential that waits to be listed.
 type entry struct {
-	by     records.Author
+	by     audit.Author
 	add    func(algo.Configuration) (algo.Configuration, error)
 	taken  atomic.Bool // A proposal may have it.
 	result chan error
@@ -71,7 +71,7 @@ type entry struct {
 
 // list is voters.Cluster.Amend for an edit that adds an invitation or a credential. Calls of one
 // author share a version.
-func (m *Member) list(ctx context.Context, by records.Author, add func(algo.Configuration) (algo.Configuration, error)) error {
+func (m *Member) list(ctx context.Context, by audit.Author, add func(algo.Configuration) (algo.Configuration, error)) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}

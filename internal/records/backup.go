@@ -67,7 +67,7 @@ func (s Saved) Restricts() bool {
 }
 
 // SaveAll writes a backup, and returns how many locks it has. It writes nothing unless it has all.
-func SaveAll(ctx context.Context, from Source, to io.Writer, by Author) (int, error) {
+func SaveAll(ctx context.Context, from Source, to io.Writer, by audit.Author) (int, error) {
 	if err := by.Check(); err != nil {
 		return 0, err
 	}
@@ -89,7 +89,7 @@ const maxSaved = 2 << 20
 
 // Save returns the first memos after a lock. If next is not empty, there may be more after that
 // lock. Save fails if a confirmed memo could be missing.
-func (c *Cluster) Save(ctx context.Context, after string, by Author) (part Backup, next string, err error) {
+func (c *Cluster) Save(ctx context.Context, after string, by audit.Author) (part Backup, next string, err error) {
 	c.record("backup", by, audit.Access{After: after})
 	s := c.scan(algo.Query{After: after})
 	memos, err := s.next(ctx)
@@ -135,7 +135,7 @@ const (
 // Ahead accepts tokens that are ahead of the clock. The clock then says nothing about the tokens that
 // the saved cluster has used since the backup, so RestoreAll skips one for each microsecond since,
 // and those of unknownAge.
-func RestoreAll(ctx context.Context, to Source, from io.Reader, ahead bool, by Author) (view.Restored, error) {
+func RestoreAll(ctx context.Context, to Source, from io.Reader, ahead bool, by audit.Author) (view.Restored, error) {
 	all := view.Restored{Kept: []string{}, Busy: []string{}}
 	if err := by.Check(); err != nil {
 		return all, err
@@ -169,7 +169,7 @@ func RestoreAll(ctx context.Context, to Source, from io.Reader, ahead bool, by A
 
 // restoreParts restores sorted memos, a part at a time. It adds the results to all, and returns how many
 // memos it has dealt with.
-func restoreParts(ctx context.Context, to Source, memos []Saved, by Author, all *view.Restored) (done int, _ error) {
+func restoreParts(ctx context.Context, to Source, memos []Saved, by audit.Author, all *view.Restored) (done int, _ error) {
 	for done < len(memos) {
 		n := min(fitting(memos[done:], maxPart), maxPartLocks)
 		r, err := to.Restore(ctx, Backup{Memos: memos[done : done+n]}, by)
@@ -185,7 +185,7 @@ func restoreParts(ctx context.Context, to Source, memos []Saved, by Author, all 
 
 // Restore raises the tokens above that of a checked part of a backup, and then adds to its locks
 // what they lack.
-func (c *Cluster) Restore(ctx context.Context, part Backup, by Author) (r view.Restored, err error) {
+func (c *Cluster) Restore(ctx context.Context, part Backup, by audit.Author) (r view.Restored, err error) {
 	entry := audit.Access{Token: uint64(part.Token)}
 	for _, s := range part.Memos {
 		entry.Locks = append(entry.Locks, s.Lock)
@@ -235,7 +235,7 @@ func (o outcome) count(r *view.Restored, lock string) {
 
 // restore adds to one lock what it lacks. It does not take a lock that lacks nothing, which a leader
 // may hold for good.
-func (c *Cluster) restore(ctx context.Context, s Saved, by Author) (o outcome) {
+func (c *Cluster) restore(ctx context.Context, s Saved, by audit.Author) (o outcome) {
 	saved, err := s.decode()
 	if err != nil {
 		return outcome{err: err}

@@ -64,7 +64,7 @@ func (e *Edit) Check() (err error) {
 
 // Edit makes a checked edit. With a token, the peer that has this hold makes it. Otherwise a change
 // takes the lock, and reading asks the voters.
-func (c *Cluster) Edit(ctx context.Context, e Edit, by Author) (r Result, err error) {
+func (c *Cluster) Edit(ctx context.Context, e Edit, by audit.Author) (r Result, err error) {
 	if e.Kind != ReadNote {
 		c.record(e.String(), by, audit.Access{Lock: e.Lock, Token: uint64(e.Token), Key: e.Key})
 	}
@@ -119,7 +119,7 @@ func (c *Cluster) readNote(ctx context.Context, lock string) (Result, error) {
 }
 
 // acquire takes a lock in order to change its memo.
-func (c *Cluster) acquire(ctx context.Context, lock, what string, by Author) (locker.Hold, error) {
+func (c *Cluster) acquire(ctx context.Context, lock, what string, by audit.Author) (locker.Hold, error) {
 	label := what + " by " + by.By
 	if algo.CheckText("label", label) != nil { // It is too long.
 		label = what

@@ -67,13 +67,13 @@ type Permit struct {
 }
 
 // Prune removes what a checked pruning selects.
-func (c *Cluster) Prune(ctx context.Context, p Pruning, by Author) (view.Pruned, error) {
+func (c *Cluster) Prune(ctx context.Context, p Pruning, by audit.Author) (view.Pruned, error) {
 	return c.PruneFor(ctx, p, by, Permit{func(string) bool { return true }, func(string) error { return nil }})
 }
 
 // PruneFor is Prune for a caller with limited rights. It changes nothing unless the caller may take all
 // selected locks that it sees.
-func (c *Cluster) PruneFor(ctx context.Context, p Pruning, by Author, may Permit) (r view.Pruned, err error) {
+func (c *Cluster) PruneFor(ctx context.Context, p Pruning, by audit.Author, may Permit) (r view.Pruned, err error) {
 	locks, err := c.selected(ctx, p, may)
 	// Without a lock, no right was checked, and the caller must not be able to flood the audit log.
 	if err != nil || p.DryRun || len(locks) == 0 {
@@ -141,7 +141,7 @@ func (c *Cluster) selected(ctx context.Context, p Pruning, may Permit) (locks []
 
 // prune changes one lock. Its job may have run since it was selected, so prune judges again as the
 // holder, and returns errUnchanged if there is nothing to remove.
-func (c *Cluster) prune(ctx context.Context, lock string, p Pruning, by Author) error {
+func (c *Cluster) prune(ctx context.Context, lock string, p Pruning, by audit.Author) error {
 	waiting, cancel := context.WithTimeout(ctx, pruneWait)
 	defer cancel()
 	h, err := c.acquire(waiting, lock, p.String(), by)

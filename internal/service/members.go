@@ -9,7 +9,6 @@ import (
 
 	"github.com/conchlock/conch/internal/audit"
 	joining "github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/view"
@@ -39,7 +38,7 @@ func (a *access) checkOwner(ctx context.Context) error {
 func owns(uid uint32, peer int) bool { return uid == 0 || int64(uid) == int64(peer) }
 
 // asOwner carries out a change for a caller that passes checkOwner.
-func asOwner[T any](ctx context.Context, m *members, author *conchv1.Author, change func(context.Context, records.Author) (T, error)) (result T, err error) {
+func asOwner[T any](ctx context.Context, m *members, author *conchv1.Author, change func(context.Context, audit.Author) (T, error)) (result T, err error) {
 	if err := m.access.checkOwner(ctx); err != nil {
 		return result, err
 	}
@@ -55,7 +54,7 @@ func asOwner[T any](ctx context.Context, m *members, author *conchv1.Author, cha
 
 // Invite implements conchv1connect.MembersHandler.
 func (m *members) Invite(ctx context.Context, r *conchv1.InviteRequest) (*conchv1.InviteResponse, error) {
-	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.InviteResponse, error) {
+	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by audit.Author) (*conchv1.InviteResponse, error) {
 		text, err := m.member.Invite(ctx, joining.Invite{Reusable: r.GetReusable(), Uses: int(r.GetUses()), Via: r.GetVia()}, by)
 		return &conchv1.InviteResponse{Invitation: text, Id: idOf(text)}, err
 	})
@@ -73,7 +72,7 @@ func (m *members) InviteLimitedClient(ctx context.Context, r *conchv1.InviteLimi
 }
 
 func (m *members) inviteClient(ctx context.Context, r *conchv1.InviteClientRequest, may, locks []string) (*conchv1.InviteClientResponse, error) {
-	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.InviteClientResponse, error) {
+	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by audit.Author) (*conchv1.InviteClientResponse, error) {
 		text, err := m.member.InviteClient(ctx, joining.ClientInvite{Name: r.GetName(), Rights: may, Locks: locks, Via: r.GetVia()}, by)
 		return &conchv1.InviteClientResponse{Credential: text, Id: idOf(text)}, err
 	})
@@ -99,13 +98,13 @@ func (m *members) List(ctx context.Context, _ *conchv1.ListInvitationsRequest) (
 
 // Revoke implements conchv1connect.MembersHandler.
 func (m *members) Revoke(ctx context.Context, r *conchv1.RevokeRequest) (*conchv1.RevokeResponse, error) {
-	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.RevokeResponse, error) {
+	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by audit.Author) (*conchv1.RevokeResponse, error) {
 		revoked, err := m.revoke(ctx, r, by)
 		return &conchv1.RevokeResponse{Revoked: viewcodec.EncodeRevoked(revoked)}, err
 	})
 }
 
-func (m *members) revoke(ctx context.Context, r *conchv1.RevokeRequest, by records.Author) (view.Revoked, error) {
+func (m *members) revoke(ctx context.Context, r *conchv1.RevokeRequest, by audit.Author) (view.Revoked, error) {
 	switch what := cmp.Or(r.GetSecret(), r.GetId()); {
 	case !r.GetAll():
 		return m.member.Revoke(ctx, what, by)
@@ -117,7 +116,7 @@ func (m *members) revoke(ctx context.Context, r *conchv1.RevokeRequest, by recor
 
 // Remove implements conchv1connect.MembersHandler.
 func (m *members) Remove(ctx context.Context, r *conchv1.RemoveRequest) (*conchv1.RemoveResponse, error) {
-	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.RemoveResponse, error) {
+	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by audit.Author) (*conchv1.RemoveResponse, error) {
 		names := r.GetNames()
 		if r.GetName() != "" {
 			names = append([]string{r.GetName()}, names...)
@@ -129,7 +128,7 @@ func (m *members) Remove(ctx context.Context, r *conchv1.RemoveRequest) (*conchv
 
 // Leave implements conchv1connect.MembersHandler.
 func (m *members) Leave(ctx context.Context, r *conchv1.LeaveRequest) (*conchv1.LeaveResponse, error) {
-	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by records.Author) (*conchv1.LeaveResponse, error) {
+	return asOwner(ctx, m, r.GetAuthor(), func(ctx context.Context, by audit.Author) (*conchv1.LeaveResponse, error) {
 		removed, err := m.member.Leave(ctx, by)
 		return &conchv1.LeaveResponse{Removed: viewcodec.EncodeRemoved(removed)}, err
 	})

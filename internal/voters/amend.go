@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/rights"
 	"github.com/conchlock/conch/view"
 )
@@ -21,7 +21,7 @@ import (
 // Edit is called when the voters are ready for the next version, which takes up to a TTL, and again
 // whenever another change comes first. Amend returns its error as it is. Other errors are those of
 // Change. Without a majority, Amend fails at once.
-func (c *Cluster) Amend(ctx context.Context, by records.Author, edit func(algo.Configuration) (algo.Configuration, error)) (algo.Configuration, error) {
+func (c *Cluster) Amend(ctx context.Context, by audit.Author, edit func(algo.Configuration) (algo.Configuration, error)) (algo.Configuration, error) {
 	return c.AmendAdmitting(ctx, by, func(current algo.Configuration) (algo.Configuration, []Joiner, error) {
 		next, err := edit(current)
 		return next, nil, err
@@ -30,7 +30,7 @@ func (c *Cluster) Amend(ctx context.Context, by records.Author, edit func(algo.C
 
 // AmendAdmitting is Amend for an edit that also returns the machines that it has admitted, in that
 // order. The audit log names their invitations, which no configuration records.
-func (c *Cluster) AmendAdmitting(ctx context.Context, by records.Author, edit func(algo.Configuration) (algo.Configuration, []Joiner, error)) (algo.Configuration, error) {
+func (c *Cluster) AmendAdmitting(ctx context.Context, by audit.Author, edit func(algo.Configuration) (algo.Configuration, []Joiner, error)) (algo.Configuration, error) {
 	for {
 		s, err := c.settle(ctx)
 		if err != nil {

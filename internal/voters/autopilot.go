@@ -9,7 +9,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/age"
-	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/view"
 )
 
@@ -104,7 +104,7 @@ func (c *Cluster) Autopilot() {
 		step, reason, wait := pilot.next(s, time.Now())
 		if step != nil {
 			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Duration(s.TTL))
-			_, _ = c.propose(ctx, s, *step, records.Author{By: "autopilot", Reason: reason}, func(view.Step) {}) // It logs a failure.
+			_, _ = c.propose(ctx, s, *step, audit.Author{By: "autopilot", Reason: reason}, func(view.Step) {}) // It logs a failure.
 			cancel()
 			continue
 		}

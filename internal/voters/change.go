@@ -15,7 +15,6 @@ import (
 	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/internal/fault"
 	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/internal/transport/link"
 	"github.com/conchlock/conch/view"
 )
@@ -103,7 +102,7 @@ func (c *Cluster) View() (view.Voters, error) {
 }
 
 // Change takes the steps of a valid change, and returns the configuration after them.
-func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, progress func(view.Step)) (view.Voters, error) {
+func (c *Cluster) Change(ctx context.Context, change Change, by audit.Author, progress func(view.Step)) (view.Voters, error) {
 	defer c.reach(ctx, algo.PeerName(change.Add), algo.PeerName(change.Remove), algo.PeerName(change.Move))()
 	progress = c.noteStranger(change, progress)
 	if c.vouches(change) {
@@ -125,7 +124,7 @@ func (c *Cluster) Change(ctx context.Context, change Change, by records.Author, 
 type plan func(Survey) ([]Step, error)
 
 // follow takes the steps of a plan until none is left. Wait is as in Change.
-func (c *Cluster) follow(ctx context.Context, wait time.Duration, plan plan, by records.Author, progress func(view.Step)) (view.Voters, error) {
+func (c *Cluster) follow(ctx context.Context, wait time.Duration, plan plan, by audit.Author, progress func(view.Step)) (view.Voters, error) {
 	taken := make(map[string]bool)
 	record := func(step view.Step) {
 		if step.State == view.StepDone && step.Action != view.StepFinish {
@@ -177,7 +176,7 @@ var errLate = errors.New("the step has taken too long")
 //
 // Taken has the texts of the steps that this change has done. None is done twice, because two
 // changes that contradict each other would never end.
-func (c *Cluster) advance(ctx context.Context, wait time.Duration, plan plan, taken map[string]bool, by records.Author, progress func(view.Step)) (done bool, err error) {
+func (c *Cluster) advance(ctx context.Context, wait time.Duration, plan plan, taken map[string]bool, by audit.Author, progress func(view.Step)) (done bool, err error) {
 	s := c.Survey()
 	limit := s.patience(wait)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errLate)
@@ -249,7 +248,7 @@ func (c *Cluster) await(ctx context.Context, holds func(*Survey) bool) error {
 
 // propose has the voters decide on a step, and reports whether they have chosen it. It is no error
 // if another change comes first. A step that cannot be recorded is not proposed.
-func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.Author, progress func(view.Step)) (bool, error) {
+func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by audit.Author, progress func(view.Step)) (bool, error) {
 	entry := entryOf(step.Next, step.Text, by)
 	if err := c.Audit.Change(audit.Requested, entry); err != nil {
 		return false, refuse("%v", err)
@@ -278,11 +277,11 @@ func (c *Cluster) propose(ctx context.Context, s *Survey, step Step, by records.
 // before, no other log says that it is in force. The entry has no author, since this peer does not
 // know who asked for that version.
 func (c *Cluster) found(chosen algo.Configuration, text string, progress func(view.Step)) {
-	_ = c.Audit.Change("found in force", entryOf(chosen, text, records.Author{})) // The peer's log has it.
+	_ = c.Audit.Change("found in force", entryOf(chosen, text, audit.Author{})) // The peer's log has it.
 	progress(view.Step{Action: view.StepFinish, Text: text, State: view.StepDone, Version: chosen.Version})
 }
 
-func entryOf(c algo.Configuration, text string, by records.Author) audit.Change {
+func entryOf(c algo.Configuration, text string, by audit.Author) audit.Change {
 	entry := audit.Change{Version: c.Version, Step: text, TTL: time.Duration(c.TTL).String(), By: by.By, Identity: by.Identity, Reason: by.Reason}
 	for _, name := range c.Voters() {
 		entry.Voters = append(entry.Voters, string(name))

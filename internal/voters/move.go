@@ -9,7 +9,6 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/audit"
-	"github.com/conchlock/conch/internal/records"
 	"github.com/conchlock/conch/view"
 )
 
@@ -37,7 +36,7 @@ func (c *Cluster) vouches(change Change) bool {
 
 // vouch is Change for a new address at a peer without a majority. It records the address once the
 // members that dial there are a majority.
-func (c *Cluster) vouch(ctx context.Context, change Change, by records.Author, progress func(view.Step)) (view.Voters, error) {
+func (c *Cluster) vouch(ctx context.Context, change Change, by audit.Author, progress func(view.Step)) (view.Voters, error) {
 	s, name := c.Survey(), algo.PeerName(change.Move)
 	tell, err := c.Mover.Vouch(ctx, name, change.Addr)
 	if err != nil {

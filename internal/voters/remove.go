@@ -8,7 +8,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
-	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/audit"
 	"github.com/conchlock/conch/view"
 )
 
@@ -22,7 +22,7 @@ type Removal struct {
 
 // Remove takes the steps of a removal, and returns the configuration after them. The member may be
 // this peer. Its errors are those of Change.
-func (c *Cluster) Remove(ctx context.Context, r Removal, by records.Author) (view.Voters, error) {
+func (c *Cluster) Remove(ctx context.Context, r Removal, by audit.Author) (view.Voters, error) {
 	s, former := c.Survey(), c.Node.Former()
 	var needed []algo.PeerName
 	for _, name := range r.Names {
