@@ -31,7 +31,7 @@ linters:
           files:
             - "!$test"
             - "${base-path}/algo/**"
-            - "${base-path}/internal/{lockname,words}/**"
+            - "${base-path}/internal/text/{lockname,words}/**"
             - "!${base-path}/algo/algotest/**"
           deny:
             - pkg: context
@@ -58,7 +58,7 @@ linters:
             - $gostd
             - github.com/conchlock/conch/algo$
             - github.com/conchlock/conch/algo/relay/internal/
-            - github.com/conchlock/conch/internal/lockname
+            - github.com/conchlock/conch/internal/text/lockname
         # In relay, a package imports only those below it: holder, voter, site, msg. So a vote can be
         # reviewed without the code that asks for it.
         relay-voter-knows-no-holder:
@@ -78,7 +78,7 @@ linters:
         roster-only-lists:
           list-mode: strict
           files: ["!$test", "${base-path}/algo/roster/**"]
-          allow: [$gostd, github.com/conchlock/conch/algo, github.com/conchlock/conch/internal/words]
+          allow: [$gostd, github.com/conchlock/conch/algo, github.com/conchlock/conch/internal/text/words]
         # A verdict, a simulation or a picture rests on events, not on how an algorithm works.
         judges-know-no-algorithm:
           list-mode: lax
@@ -94,7 +94,7 @@ linters:
           allow:
             - $gostd
             - github.com/conchlock/conch/algo$
-            - github.com/conchlock/conch/internal/plain
+            - github.com/conchlock/conch/internal/text/plain
             - github.com/conchlock/conch/internal/trace
         # The library runs without the code that plays and judges runs.
         lab-is-no-part-of-a-peer:
@@ -112,27 +112,27 @@ linters:
         # The node declares the transport that it needs, so links in memory serve it too.
         node-knows-no-grpc:
           list-mode: lax
-          files: ["!$test", "${base-path}/internal/node/**"]
-          deny: [pkg: github.com/conchlock/conch/internal/transport, pkg: google.golang.org]
+          files: ["!$test", "${base-path}/internal/peer/node/**"]
+          deny: [pkg: github.com/conchlock/conch/internal/peer/transport, pkg: google.golang.org]
         # Sessions are rules over plain values. The service speaks the protocols, and hands them the
         # peer as an interface.
         sessions-know-no-protocol:
           list-mode: strict
-          files: ["!$test", "${base-path}/internal/session/**"]
+          files: ["!$test", "${base-path}/internal/server/session/**"]
           allow:
             - $gostd
             - github.com/conchlock/conch/algo$
-            - github.com/conchlock/conch/internal/clock
-            - github.com/conchlock/conch/internal/fault
-            - github.com/conchlock/conch/internal/locker
-            - github.com/conchlock/conch/internal/memo
-            - github.com/conchlock/conch/internal/quota
-            - github.com/conchlock/conch/internal/rules
+            - github.com/conchlock/conch/internal/sys/clock
+            - github.com/conchlock/conch/internal/rpc/fault
+            - github.com/conchlock/conch/internal/hold/locker
+            - github.com/conchlock/conch/internal/jobs/memo
+            - github.com/conchlock/conch/internal/hold/quota
+            - github.com/conchlock/conch/internal/access/rules
         # Every call reaches a session through the service, which checks the caller's rights.
         only-the-service-has-sessions:
           list-mode: lax
-          files: ["!$test", "!${base-path}/internal/service/**"]
-          deny: [pkg: github.com/conchlock/conch/internal/session]
+          files: ["!$test", "!${base-path}/internal/server/service/**"]
+          deny: [pkg: github.com/conchlock/conch/internal/server/session]
         # The command is flags, wiring and exit codes. Not even tests may depend on it.
         command-is-a-leaf:
           list-mode: lax
@@ -146,39 +146,24 @@ linters:
           deny:
             - pkg: github.com/conchlock/conch/algo/
             - pkg: github.com/conchlock/conch/internal/
+            - pkg: github.com/conchlock/conch/internal/sys/env # It opens the private parts of the API.
             - pkg: github.com/conchlock/conch/proto/
           allow:
             - github.com/conchlock/conch/algo/roster
-            - github.com/conchlock/conch/internal/accounts
-            - github.com/conchlock/conch/internal/acl
-            - github.com/conchlock/conch/internal/age
-            - github.com/conchlock/conch/internal/audit
-            - github.com/conchlock/conch/internal/backoff
-            - github.com/conchlock/conch/internal/certs
-            - github.com/conchlock/conch/internal/clock
-            - github.com/conchlock/conch/internal/command
-            - github.com/conchlock/conch/internal/daemon
-            - github.com/conchlock/conch/internal/fault
-            - github.com/conchlock/conch/internal/credential
-            - github.com/conchlock/conch/internal/inbound
-            - github.com/conchlock/conch/internal/invite
-            - github.com/conchlock/conch/internal/join
+            - github.com/conchlock/conch/internal/access/
+            - github.com/conchlock/conch/internal/jobs/period
             - github.com/conchlock/conch/internal/lab/
-            - github.com/conchlock/conch/internal/label
-            - github.com/conchlock/conch/internal/local
-            - github.com/conchlock/conch/internal/neterr
-            - github.com/conchlock/conch/internal/outfile
-            - github.com/conchlock/conch/internal/ownaddr
-            - github.com/conchlock/conch/internal/page
-            - github.com/conchlock/conch/internal/period
-            - github.com/conchlock/conch/internal/plain
-            - github.com/conchlock/conch/internal/rights
-            - github.com/conchlock/conch/internal/rules
-            - github.com/conchlock/conch/internal/secret
-            - github.com/conchlock/conch/internal/state
-            - github.com/conchlock/conch/internal/tomlfile
+            - github.com/conchlock/conch/internal/peer/audit
+            - github.com/conchlock/conch/internal/peer/join
+            - github.com/conchlock/conch/internal/peer/state
+            - github.com/conchlock/conch/internal/rpc/fault
+            - github.com/conchlock/conch/internal/rpc/local
+            - github.com/conchlock/conch/internal/server/daemon
+            - github.com/conchlock/conch/internal/server/inbound
+            - github.com/conchlock/conch/internal/server/page
+            - github.com/conchlock/conch/internal/sys/
+            - github.com/conchlock/conch/internal/text/
             - github.com/conchlock/conch/internal/trace
-            - github.com/conchlock/conch/internal/words
         # Subcommands share only exit, settings and show. The exceptions are under "exclusions".
         subcommands-stand-alone:
           list-mode: lax
@@ -191,23 +176,23 @@ linters:
         # Only programs that ask for gossip or metrics link their dependencies.
         gossip-and-metrics-are-optional:
           list-mode: lax
-          files: ["!$test", "!${base-path}/{bench,cmd,discovery/serf,internal/daemon,serve}/**"]
+          files: ["!$test", "!${base-path}/{bench,cmd,discovery/serf,internal/server/daemon,serve}/**"]
           deny: [pkg: github.com/conchlock/conch/discovery/serf, pkg: github.com/conchlock/conch/metrics]
         # Only programs that import package serve link the daemon, with its page and its metrics.
         serving-is-optional:
           list-mode: lax
           files: ["!$test", "!${base-path}/{bench,cmd,examples,serve}/**"]
-          deny: [pkg: github.com/conchlock/conch/internal/daemon, pkg: github.com/conchlock/conch/serve]
+          deny: [pkg: github.com/conchlock/conch/internal/server/daemon, pkg: github.com/conchlock/conch/serve]
         # The daemon runs inside programs, too, which may not want gossip or profiles.
         daemon-adds-little:
           list-mode: lax
-          files: ["!$test", "${base-path}/{internal/daemon,serve}/**"]
+          files: ["!$test", "${base-path}/{internal/server/daemon,serve}/**"]
           deny: [pkg: github.com/conchlock/conch/discovery/serf, pkg: net/http/pprof]
         # A client only dials.
         clients-do-not-listen:
           list-mode: lax
-          files: ["!$test", "${base-path}/{client,internal/local}/**"]
-          deny: [pkg: github.com/conchlock/conch/internal/inbound]
+          files: ["!$test", "${base-path}/{client,internal/rpc/local}/**"]
+          deny: [pkg: github.com/conchlock/conch/internal/server/inbound]
         # Only programs that ask for spans link OpenTelemetry, and they choose the SDK.
         tracing-is-optional:
           list-mode: lax
@@ -227,22 +212,22 @@ linters:
           allow:
             - github.com/conchlock/conch/algo$
             - github.com/conchlock/conch/discovery$
-            - github.com/conchlock/conch/internal/backoff
-            - github.com/conchlock/conch/internal/plain
-            - github.com/conchlock/conch/internal/resolve
+            - github.com/conchlock/conch/internal/sys/backoff
+            - github.com/conchlock/conch/internal/text/plain
+            - github.com/conchlock/conch/internal/sys/resolve
         # Ending a command in time needs no lock, and whatever lockname imports ends up in the
         # fence.
         needs-nothing-of-conch:
           list-mode: lax
-          files: ["!$test", "${base-path}/internal/{command,lockname}/**"]
+          files: ["!$test", "${base-path}/internal/{sys/command,text/lockname}/**"]
           deny: [pkg: github.com/conchlock/conch]
-          allow: [github.com/conchlock/conch/internal/command/]
+          allow: [github.com/conchlock/conch/internal/sys/command/]
         # A program that only guards a resource joins no cluster.
         fence-stands-alone:
           list-mode: lax
           files: ["!$test", "${base-path}/fence/**"]
           deny: [pkg: github.com/conchlock/conch]
-          allow: [github.com/conchlock/conch/fence$, github.com/conchlock/conch/internal/lockname]
+          allow: [github.com/conchlock/conch/fence$, github.com/conchlock/conch/internal/text/lockname]
         # Each outside module is used in few packages, which are listed under "exclusions".
         homes:
           list-mode: strict
@@ -255,24 +240,24 @@ linters:
       - {text: "conch/playground'.*'subcommands-stand-alone'", path: ^cmd/conch/(ask|study)/}
       # The home of each outside module. docs/internals/dependencies.md says why it is there.
       - {text: "codeberg.org/go-pdf/fpdf.*'homes'", path: ^internal/lab/report/document/}
-      - {text: "connectrpc.com/connect.*'homes'", path: ^(internal/service|internal/local|internal/fault|client|proto)/}
-      - {text: "connectrpc.com/grpcreflect.*'homes'", path: ^internal/service/}
-      - {text: "github.com/agnivade/levenshtein.*'homes'", path: ^internal/words/}
+      - {text: "connectrpc.com/connect.*'homes'", path: ^(internal/server/service|internal/rpc/local|internal/rpc/fault|client|proto)/}
+      - {text: "connectrpc.com/grpcreflect.*'homes'", path: ^internal/server/service/}
+      - {text: "github.com/agnivade/levenshtein.*'homes'", path: ^internal/text/words/}
       - {text: "github.com/anishathalye/porcupine.*'homes'", path: ^internal/lab/chaos/}
       - {text: "github.com/cockroachdb/datadriven.*'homes'", path: ^algo/algotest/}
       - {text: "github.com/hashicorp/memberlist.*'homes'", path: ^discovery/serf/}
       - {text: "github.com/hashicorp/serf.*'homes'", path: ^discovery/serf/}
-      - {text: "github.com/pelletier/go-toml.*'homes'", path: ^(cmd/conch/(settings|setup)|internal/rules|internal/tomlfile)/}
-      - {text: "github.com/prometheus/client_golang.*'homes'", path: ^(metrics|internal/daemon)/}
+      - {text: "github.com/pelletier/go-toml.*'homes'", path: ^(cmd/conch/(settings|setup)|internal/access/rules|internal/text/tomlfile)/}
+      - {text: "github.com/prometheus/client_golang.*'homes'", path: ^(metrics|internal/server/daemon)/}
       - {text: "github.com/spf13/cobra.*'homes'", path: ^cmd/conch/}
       - {text: "github.com/spf13/pflag.*'homes'", path: ^cmd/conch/}
-      - {text: "go.etcd.io/bbolt.*'homes'", path: ^internal/state/}
+      - {text: "go.etcd.io/bbolt.*'homes'", path: ^internal/peer/state/}
       - {text: "go.opentelemetry.io/otel.*'homes'", path: ^tracing/}
       - {text: "golang.org/x/image.*'homes'", path: ^internal/lab/report/document/}
-      - {text: "golang.org/x/net.*'homes'", path: ^internal/transport/}
-      - {text: "golang.org/x/sys.*'homes'", path: ^(cmd/conch/(lock|settings|show)|internal/(acl|clock|command|inbound|lab/cluster|outfile|state|testkit/nameserver))/}
+      - {text: "golang.org/x/net.*'homes'", path: ^internal/peer/transport/}
+      - {text: "golang.org/x/sys.*'homes'", path: ^(cmd/conch/(lock|settings|show)|internal/(sys/(acl|clock|command|outfile)|server/inbound|lab/cluster|peer/state|testkit/nameserver))/}
       - {text: "golang.org/x/term.*'homes'", path: ^cmd/conch/(settings|show)/}
-      - {text: "golang.org/x/text.*'homes'", path: ^(internal/lockname|internal/plain|internal/lab/report/document)/}
+      - {text: "golang.org/x/text.*'homes'", path: ^(internal/text/lockname|internal/text/plain|internal/lab/report/document)/}
       - {text: "google.golang.org/genproto.*'homes'", path: ^fence/fencegrpc/}
-      - {text: "google.golang.org/grpc.*'homes'", path: ^(internal/transport|internal/service|fence/fencegrpc)/}
-      - {text: "google.golang.org/protobuf.*'homes'", path: ^(internal/transport|internal/service|internal/viewcodec|internal/fault|internal/memo|internal/openapi|client|proto|internal/local)/}
+      - {text: "google.golang.org/grpc.*'homes'", path: ^(internal/peer/transport|internal/server/service|fence/fencegrpc)/}
+      - {text: "google.golang.org/protobuf.*'homes'", path: ^(internal/peer/transport|internal/server/service|internal/rpc/viewcodec|internal/rpc/fault|internal/jobs/memo|internal/rpc/openapi|client|proto|internal/rpc/local)/}

@@ -8,9 +8,9 @@ import (
 	"github.com/conchlock/conch/internal/peer"
 )
 
-func TestStartErrorKeepsJoinedErrors(t *testing.T) {
+func TestFromPeerKeepsJoinedErrors(t *testing.T) {
 	failed := errors.Join(&peer.ConfigError{Field: "Discovery", Err: io.EOF}, io.ErrClosedPipe)
-	err := startError(failed)
+	err := fromPeer(failed)
 	if invalid, ok := errors.AsType[*ConfigError](err); !ok || invalid.Field != "Discovery" {
 		t.Errorf("%v has no ConfigError for Discovery", err)
 	}

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/view"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/rpc/fault"
 )
 
 // LockError is the error of a call that acquires a lock, uses its note, downgrades it, or

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/memo"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/memo"
 )
 
 // Hold is a lock that is held. Its methods are safe for concurrent use.

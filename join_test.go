@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/access/invite"
 	"github.com/conchlock/conch/internal/lab/loopback"
 )
 

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/memo"
-	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/rpc/fault"
 )
 
 // ErrDone is returned by Lock, TryLock and Do if the run for which they were to acquire

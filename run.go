@@ -12,10 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/label"
-	"github.com/conchlock/conch/internal/memo"
-	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/view"
 )
 

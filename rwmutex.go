@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/rpc/fault"
 )
 
 // RWMutex is a named lock of the cluster that is held either by one writer or by any number

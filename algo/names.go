@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/conchlock/conch/internal/lockname"
+	"github.com/conchlock/conch/internal/text/lockname"
 )
 
 // PeerName is the name of a peer. It must match [a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?

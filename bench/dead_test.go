@@ -14,9 +14,9 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
-	"github.com/conchlock/conch/internal/audit"
-	"github.com/conchlock/conch/internal/env"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // survivorTask describes the only voter of a cluster whose other members are dead.

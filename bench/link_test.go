@@ -11,9 +11,9 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/ricartagrawala"
-	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/transport"
-	"github.com/conchlock/conch/internal/transport/link"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/transport"
+	"github.com/conchlock/conch/internal/peer/transport/link"
 )
 
 // end is one end of the link: a handler that counts and passes on.

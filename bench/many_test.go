@@ -12,12 +12,12 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay"
-	"github.com/conchlock/conch/internal/clock"
-	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/state"
-	"github.com/conchlock/conch/internal/transport"
-	"github.com/conchlock/conch/internal/transport/link"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/peer/transport"
+	"github.com/conchlock/conch/internal/peer/transport/link"
+	"github.com/conchlock/conch/internal/sys/clock"
 )
 
 // traffic counts what comes in.

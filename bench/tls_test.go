@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/access/certs"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 )
 

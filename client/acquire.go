@@ -11,12 +11,12 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/backoff"
-	"github.com/conchlock/conch/internal/failover"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/local"
-	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/viewcodec"
+	"github.com/conchlock/conch/client/internal/failover"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/rpc/viewcodec"
+	"github.com/conchlock/conch/internal/sys/backoff"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )

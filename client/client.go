@@ -43,12 +43,12 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/failover"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/label"
-	"github.com/conchlock/conch/internal/lease"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/client/internal/failover"
+	"github.com/conchlock/conch/internal/hold/lease"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/sys/label"
 )
 
 // ErrNoPeer means that no peer answers. Dial and Lock certainly had no effect then. For

@@ -12,9 +12,9 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery"
-	"github.com/conchlock/conch/internal/credential"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/access/credential"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/rpc/local"
 )
 
 // access is where a client finds its cluster, and how it proves who it is there.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/access/credential"
 )
 
 func credentialFor(t *testing.T, addrs ...string) string {

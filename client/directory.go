@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // directory knows where the peers of a client are, and which cluster they belong to.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/clock"
-	"github.com/conchlock/conch/internal/failover"
+	"github.com/conchlock/conch/client/internal/failover"
+	"github.com/conchlock/conch/internal/sys/clock"
 )
 
 // This file drives the failover machine. Whichever goroutine has an event takes the step, with c.mu

@@ -9,7 +9,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // Peer a is cut off while the lock's token rests there, so it grants the lock but gets no ticket.

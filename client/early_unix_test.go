@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/local"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/sys/statedir"
 	"github.com/conchlock/conch/internal/testkit/system"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/credential"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/access/credential"
+	"github.com/conchlock/conch/internal/rpc/local"
 )
 
 func TestEmptyVariableGetsAWarning(t *testing.T) {

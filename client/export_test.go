@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // OpenSession does for an existing client what Dial does for a new one.

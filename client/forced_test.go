@@ -13,7 +13,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // end ends a hold of lock x through peer a.

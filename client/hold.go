@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/lease"
+	"github.com/conchlock/conch/internal/hold/lease"
+	"github.com/conchlock/conch/internal/rpc/fault"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 

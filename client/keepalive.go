@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/failover"
+	"github.com/conchlock/conch/client/internal/failover"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/local"
-	"github.com/conchlock/conch/internal/memo"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/rpc/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 

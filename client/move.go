@@ -7,8 +7,8 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/failover"
-	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/client/internal/failover"
+	"github.com/conchlock/conch/internal/rpc/fault"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 

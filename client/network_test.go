@@ -12,7 +12,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
-	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // network lies between one client and a cluster in virtual time. Its hosts are the peers a, b and

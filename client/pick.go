@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/conchlock/conch/internal/failover"
+	"github.com/conchlock/conch/client/internal/failover"
 )
 
 // choice is one run of choose. All callers share it and none can cancel it, so callers with short

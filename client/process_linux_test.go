@@ -10,8 +10,8 @@ import (
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
-	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // tappedConn shows what is written to it.

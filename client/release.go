@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/failover"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/client/internal/failover"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/rpc/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 

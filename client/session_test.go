@@ -15,7 +15,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/rpc/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 

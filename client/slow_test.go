@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // lagging returns a connection whose answers arrive d later.

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/clock"
-	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/sys/clock"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // dialOrders returns the different orders in which 200 clients try addresses that refuse them.

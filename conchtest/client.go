@@ -9,8 +9,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // Client returns a new client of the named peer. As with client.New, the first call of

@@ -46,7 +46,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/env"
+	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/virtual"
 	"github.com/conchlock/conch/view"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // The cluster allows for clocks that differ by 2 %. The clock of a client's machine is 1 % slow.

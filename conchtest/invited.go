@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/peer/voters"
 	"github.com/conchlock/conch/internal/virtual"
-	"github.com/conchlock/conch/internal/voters"
 )
 
 // NewInvited is like New for a cluster that "a" founds with conch.Init, and that the others join by

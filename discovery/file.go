@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/conchlock/conch/internal/plain"
+	"github.com/conchlock/conch/internal/text/plain"
 )
 
 // maxFile is the size in bytes beyond which a peers file is surely something

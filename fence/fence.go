@@ -42,7 +42,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/conchlock/conch/internal/lockname"
+	"github.com/conchlock/conch/internal/text/lockname"
 )
 
 // Token is a fencing token, from 1 to MaxToken. It comes from a hold, or is parsed from

@@ -13,7 +13,7 @@ import (
 	"regexp"
 	"sync"
 
-	"github.com/conchlock/conch/internal/lockname"
+	"github.com/conchlock/conch/internal/text/lockname"
 )
 
 // The files that belong to a fence, beside what it guards.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/conchlock/conch/internal/lockname"
+	"github.com/conchlock/conch/internal/text/lockname"
 )
 
 // turns lets one at a time in, for each key. A key that nobody uses costs nothing.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/conchlock/conch/internal/lockname"
+	"github.com/conchlock/conch/internal/text/lockname"
 )
 
 // raiseSQL raises the highest token of a lock to the hold's lowest, $2. It touches no row if

@@ -21,8 +21,8 @@ import (
 	"sync"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/daemon"
-	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/server/daemon"
 	"github.com/conchlock/conch/internal/trace"
 	"github.com/conchlock/conch/metrics"
 )

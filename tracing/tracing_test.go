@@ -21,10 +21,10 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/clock"
-	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/lease"
-	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/hold/lease"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/sys/clock"
+	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/tracing"
 	"github.com/conchlock/conch/view"
 )

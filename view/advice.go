@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/conchlock/conch/internal/age"
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Explain says what has happened to a job and what to do about it, such as "export failed on web2 at

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/conchlock/conch/internal/age"
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Explain says in one line why a request for the lock has to wait, such as "held by the importer at

@@ -1,6 +1,6 @@
 package view
 
-import "github.com/conchlock/conch/internal/words"
+import "github.com/conchlock/conch/internal/text/words"
 
 // Health says whether a peer is ready, and how many more failures its cluster survives, as that
 // peer sees it. It is about locks: trouble with notes and job records is in Store.

@@ -10,7 +10,7 @@ package view
 import (
 	"time"
 
-	"github.com/conchlock/conch/internal/lockname"
+	"github.com/conchlock/conch/internal/text/lockname"
 )
 
 // View is what one peer has found out about locks.

@@ -14,7 +14,7 @@ import (
 )
 
 // recordings is where the page has them.
-const recordings = "../../internal/page/site/rules"
+const recordings = "../../internal/server/page/site/rules"
 
 // listed is what the page knows of a rule before it has the recording.
 type listed struct {

@@ -3,7 +3,7 @@ package roster
 import (
 	"strings"
 
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // nearest returns the algorithm that a misspelled or partial name stands for, or "".

@@ -14,7 +14,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/access/certs"
 	"github.com/conchlock/conch/internal/lab/cluster"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 	"github.com/conchlock/conch/internal/testkit/longtest"

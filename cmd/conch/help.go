@@ -12,7 +12,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 func init() { // cobra has them for all commands of a process

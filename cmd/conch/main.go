@@ -15,7 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/secure"
 	"github.com/conchlock/conch/cmd/conch/setup"
 	"github.com/conchlock/conch/cmd/conch/study"
-	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/sys/command"
 )
 
 func main() {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
 )
 
 // The unit waits for the clock only at the first start, only if NTP is on, and not for ever.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 
-	"github.com/conchlock/conch/internal/backoff"
+	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 // settled is how many of the longest pauses pass before an address is looked at

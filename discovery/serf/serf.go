@@ -33,7 +33,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/discovery"
-	"github.com/conchlock/conch/internal/resolve"
+	"github.com/conchlock/conch/internal/sys/resolve"
 )
 
 // Source finds peers by gossip. It is a discovery.Finder. The zero value listens on

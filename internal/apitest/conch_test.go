@@ -20,7 +20,7 @@ import (
 	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/virtual"
 )

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/hold/locker"
 )
 
 // The old forms of AskHolder and EndHold do what they did: with token 0, End ends whichever

@@ -7,11 +7,11 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/clock"
-	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/lease"
-	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/memo"
+	"github.com/conchlock/conch/internal/hold/lease"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/sys/clock"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // keeper is one lock that a test can take away from its holder, and that remembers.

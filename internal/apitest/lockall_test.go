@@ -12,8 +12,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/locker"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/view"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
-	"github.com/conchlock/conch/internal/clock"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/sys/clock"
 	"github.com/conchlock/conch/internal/virtual"
 )
 

@@ -9,11 +9,11 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/audit"
-	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/memo"
-	"github.com/conchlock/conch/internal/records"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/peer/records"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // tampered is a voter's store whose pages a test can delay or change.

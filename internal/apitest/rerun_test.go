@@ -8,7 +8,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
-	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/jobs/period"
 )
 
 // A job does not wait for the rerun that has started its program. When that rerun has ended, the

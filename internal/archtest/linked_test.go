@@ -22,8 +22,8 @@ func TestClientLinksNoPeer(t *testing.T) {
 	for _, name := range []string{
 		mainModule + ".Join",
 		mainModule + "/algo/relay.(*Process).Step",
-		mainModule + "/internal/node.Start",
-		mainModule + "/internal/transport.New",
+		mainModule + "/internal/peer/node.Start",
+		mainModule + "/internal/peer/transport.New",
 		"go.etcd.io/bbolt.Open",
 		"google.golang.org/grpc.NewServer",
 	} {

@@ -14,8 +14,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
-	"github.com/conchlock/conch/internal/env"
-	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/virtual"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/virtual"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/state"
-	"github.com/conchlock/conch/internal/transport"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/peer/transport"
 )
 
 // Founding and joining run over real TLS, on connections in memory. Links only compare the keys.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
 )
 
 // runFive runs a test with the voters a to e, of which a and b have real directories. Nobody competes.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/virtual"
 	"github.com/conchlock/conch/view"
 )

@@ -17,7 +17,7 @@ import (
 // commands run here, with a folder for /out.
 func TestImage(t *testing.T) {
 	root, dir := checkout(t), t.TempDir()
-	for _, litter := range []string{"conch", "dist/conch.tar.gz", "runs/1/a.ndjson", "internal/page/node_modules/a/a.js", "algo/algo.test"} {
+	for _, litter := range []string{"conch", "dist/conch.tar.gz", "runs/1/a.ndjson", "internal/server/page/node_modules/a/a.js", "algo/algo.test"} {
 		if err := write(filepath.Join(root, litter), "litter"); err != nil {
 			t.Fatal(err)
 		}

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/conchlock/conch/internal/transport/wire"
+	"github.com/conchlock/conch/internal/peer/transport/wire"
 )
 
 // Serve is the other process. It writes its address to out, and answers until in ends.

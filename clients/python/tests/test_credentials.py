@@ -90,7 +90,7 @@ def test_the_ways_to_give_a_credential(single, credential, connect, monkeypatch,
 
 def test_the_forms_that_go_reads(single, credential):
     text = credential.strip()
-    forms = json.loads((ROOT / "internal/secret/testdata/forms.json").read_text())
+    forms = json.loads((ROOT / "internal/access/secret/testdata/forms.json").read_text())
     for name, form in forms.items():
         given = form.replace("{1}", text[:6]).replace("{2}", text[6:72]).replace("{3}", text[72:])
         assert _credential.extract(given) == text, name

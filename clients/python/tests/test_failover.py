@@ -10,7 +10,7 @@ from peers import ROOT, SOURCE
 from conch._events import Action, Event
 from conch._failover import Machine
 
-RUNS = sorted((ROOT / "internal/failover/testdata").glob("*.jsonl"))
+RUNS = sorted((ROOT / "client/internal/failover/testdata").glob("*.jsonl"))
 
 
 def test_there_are_recorded_runs():

@@ -10,7 +10,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/fault"
+	"github.com/conchlock/conch/internal/rpc/fault"
 )
 
 // oneLock returns the Args of a command that takes the name of a lock, and puts that in name.

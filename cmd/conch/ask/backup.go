@@ -15,7 +15,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/outfile"
+	"github.com/conchlock/conch/internal/sys/outfile"
 	"github.com/conchlock/conch/view"
 )
 

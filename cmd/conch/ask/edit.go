@@ -18,9 +18,9 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/command"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/label"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/sys/command"
+	"github.com/conchlock/conch/internal/sys/label"
 )
 
 // editHelp describes the commands that change what a lock remembers.

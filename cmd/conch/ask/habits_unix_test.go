@@ -12,7 +12,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 	"github.com/conchlock/conch/internal/testkit/child"
 )

@@ -14,10 +14,10 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/local"
-	"github.com/conchlock/conch/internal/memo"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/rpc/local"
 )
 
 // BenchmarkJobs runs conch jobs over 10,000 daily jobs at three voters, all as processes. With 70 runs

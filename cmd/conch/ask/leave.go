@@ -20,12 +20,12 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/audit"
-	"github.com/conchlock/conch/internal/inbound"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/local"
-	"github.com/conchlock/conch/internal/state"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/server/inbound"
+	"github.com/conchlock/conch/internal/sys/statedir"
 	"github.com/conchlock/conch/view"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 func TestLeaveWithoutAName(t *testing.T) {

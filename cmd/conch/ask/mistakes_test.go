@@ -14,9 +14,9 @@ import (
 func TestMistakes(t *testing.T) {
 	t.Setenv(conchtest.AsConch, "") // The tests that it starts must run as tests.
 	for _, m := range []struct{ what, tests, in, old, new string }{
-		{"the client port takes plain text on the loopback", "TestInviteAndRevoke", "../../../internal/inbound/ListenTCP", " && door.Listed == nil", ""},
-		{"the admin port takes plain text", "TestInvitedPortsAndOwner", "../../../internal/daemon/admin.check", "a.pinned && who.Anonymous()", "false"},
-		{"the admin port ignores a credential's rights", "TestLimitedCredentials", "../../../internal/daemon/admin.check", "inForce.AllowedAll(who, do)", "inForce == nil"},
+		{"the client port takes plain text on the loopback", "TestInviteAndRevoke", "../../../internal/server/inbound/ListenTCP", " && door.Listed == nil", ""},
+		{"the admin port takes plain text", "TestInvitedPortsAndOwner", "../../../internal/server/daemon/admin.check", "a.pinned && who.Anonymous()", "false"},
+		{"the admin port ignores a credential's rights", "TestLimitedCredentials", "../../../internal/server/daemon/admin.check", "inForce.AllowedAll(who, do)", "inForce == nil"},
 		{"a job gets the secret", "TestInviteAndRevoke", "../settings/credentialFlag.environment", `credential.Env + "="}`, `"SECRET=" + c.text}`},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")

@@ -10,9 +10,9 @@ import (
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/age"
-	"github.com/conchlock/conch/internal/period"
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // pauseCommand returns conch jobs pause.

@@ -13,7 +13,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/age"
+	"github.com/conchlock/conch/internal/text/age"
 )
 
 // pruneOptions are the flags of conch prune.

@@ -14,8 +14,8 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/audit"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/peer/state"
 )
 
 // This file has the commands that work on the directory of a peer that is stopped.

@@ -12,7 +12,7 @@ import (
 	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
 )
 
 func TestRecoverKeepsKeys(t *testing.T) {

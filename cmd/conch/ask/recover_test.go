@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
 )
 
 func TestRecoverQualifiesItsAdviceWhileAStepIsUndecided(t *testing.T) {

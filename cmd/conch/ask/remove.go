@@ -12,8 +12,8 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/credential"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/access/credential"
+	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/view"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/access/invite"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"

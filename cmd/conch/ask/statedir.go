@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/audit"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/outfile"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/sys/outfile"
 )
 
 // changeStateDir calls a function that writes to the state directory of a stopped peer. Under sudo

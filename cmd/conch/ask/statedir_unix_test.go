@@ -13,7 +13,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/outfile"
+	"github.com/conchlock/conch/internal/sys/outfile"
 )
 
 func TestOfflineCommandsAsRootLeaveThePeersFiles(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/playground"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/page/live"
+	"github.com/conchlock/conch/internal/server/page/live"
 )
 
 // UI returns conch ui.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/cluster"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/system"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Args accepts exactly the required arguments. Each text completes the error for a missing one:

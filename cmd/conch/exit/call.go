@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/backoff"
+	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 // AnswerTime is how long a peer on this machine may take to answer.

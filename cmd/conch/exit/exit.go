@@ -15,8 +15,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/command"
-	"github.com/conchlock/conch/internal/secret"
+	"github.com/conchlock/conch/internal/access/secret"
+	"github.com/conchlock/conch/internal/sys/command"
 )
 
 // Codes. Bad usage is EX_USAGE of sysexits.h everywhere; a verdict has the first three.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/sys/command"
 )
 
 // signals are what ends the context of a command. It is in that context, by signalsKey.

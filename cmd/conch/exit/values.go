@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/conchlock/conch/internal/credential"
-	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/access/credential"
+	"github.com/conchlock/conch/internal/jobs/period"
 )
 
 // value is the value of a flag with a reader in front of it. All commands get the same readers, so

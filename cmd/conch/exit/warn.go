@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/secret"
+	"github.com/conchlock/conch/internal/access/secret"
 )
 
 // Warn prints a warning on stderr. It is for harmless mistakes, which change neither the

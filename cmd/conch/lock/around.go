@@ -13,8 +13,8 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/command"
-	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/view"
 )
 

@@ -22,9 +22,9 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/daemon"
-	"github.com/conchlock/conch/internal/inbound"
-	"github.com/conchlock/conch/internal/neterr"
+	"github.com/conchlock/conch/internal/server/daemon"
+	"github.com/conchlock/conch/internal/server/inbound"
+	"github.com/conchlock/conch/internal/sys/neterr"
 	"github.com/conchlock/conch/internal/trace"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // missingDashes is the error for a command without -- before it, as flock takes it. It

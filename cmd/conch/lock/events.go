@@ -11,7 +11,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/sys/command"
 )
 
 // teller is how conch lock, conch hold and conch lead speak on stderr: in text or, with --json, in events.

@@ -18,8 +18,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/label"
-	"github.com/conchlock/conch/internal/plain"
+	"github.com/conchlock/conch/internal/sys/label"
+	"github.com/conchlock/conch/internal/text/plain"
 )
 
 // Hold returns conch hold.

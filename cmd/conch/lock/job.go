@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/clock"
-	"github.com/conchlock/conch/internal/command"
-	"github.com/conchlock/conch/internal/label"
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/sys/clock"
+	"github.com/conchlock/conch/internal/sys/command"
+	"github.com/conchlock/conch/internal/sys/label"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // keeperCommand is how conch lock starts itself again, to end its command if conch lock

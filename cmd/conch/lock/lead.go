@@ -12,8 +12,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/backoff"
-	"github.com/conchlock/conch/internal/command"
+	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/internal/sys/command"
 )
 
 // Lead returns conch lead.

@@ -18,9 +18,9 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/command"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/label"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/sys/command"
+	"github.com/conchlock/conch/internal/sys/label"
 )
 
 // Names of what the command finds in its environment.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
 )
 
 func TestJobRecordOnlyInMemoryGetsAWarning(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/command"
-	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/view"
 )
 

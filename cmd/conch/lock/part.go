@@ -12,7 +12,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/backoff"
+	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 // part is a session with a peer that this job shares with others.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/daemon"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/server/daemon"
 )
 
 // errNameTaken ends the sentence that says that the peer's address is in use.

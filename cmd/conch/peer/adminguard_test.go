@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/access/certs"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/testkit/system"
-	"github.com/conchlock/conch/internal/tomlfile"
+	"github.com/conchlock/conch/internal/text/tomlfile"
 )
 
 // writeConfig writes a configuration file.

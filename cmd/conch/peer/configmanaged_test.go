@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/access/invite"
 )
 
 // The systemd unit has the directory on its command line, which the user who checks the file omits.

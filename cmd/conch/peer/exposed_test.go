@@ -14,8 +14,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
-	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 	"github.com/conchlock/conch/internal/testkit/child"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/tomlfile"
+	"github.com/conchlock/conch/internal/text/tomlfile"
 )
 
 // reloads returns a channel that gets SIGHUP, which from now on ends the peer only if its terminal

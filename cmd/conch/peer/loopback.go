@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/discovery/serf"
-	"github.com/conchlock/conch/internal/daemon"
+	"github.com/conchlock/conch/internal/server/daemon"
 )
 
 // lookupHost finds the addresses of a host.

@@ -10,7 +10,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/discovery/serf"
-	"github.com/conchlock/conch/internal/daemon"
+	"github.com/conchlock/conch/internal/server/daemon"
 )
 
 // A peer whose own name leads to the loopback, as on Debian, says so, and what to set. One

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/daemon"
+	"github.com/conchlock/conch/internal/server/daemon"
 )
 
 // calmTime is how long a state has to last before narrate reports it.

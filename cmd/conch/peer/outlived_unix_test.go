@@ -11,9 +11,9 @@ import (
 	"connectrpc.com/connect/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"github.com/conchlock/conch/internal/inbound"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/server/inbound"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/system"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"

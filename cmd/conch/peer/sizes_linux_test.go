@@ -12,8 +12,8 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
-	"github.com/conchlock/conch/internal/daemon"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/server/daemon"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 

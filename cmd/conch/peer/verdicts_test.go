@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/invite"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/peer/state"
 )
 
 var rewrite = flag.Bool("rewrite", false, "record the verdicts in testdata again")

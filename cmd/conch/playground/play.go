@@ -5,7 +5,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/page"
+	"github.com/conchlock/conch/internal/server/page"
 )
 
 // options are the flags of conch play.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/page"
+	"github.com/conchlock/conch/internal/server/page"
 )
 
 // Only whoever has the address that was printed gets an answer: not another site in the same

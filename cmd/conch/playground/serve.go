@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/page"
-	"github.com/conchlock/conch/internal/page/live"
+	"github.com/conchlock/conch/internal/server/page"
+	"github.com/conchlock/conch/internal/server/page/live"
 )
 
 // Serving is how a command shows the page.

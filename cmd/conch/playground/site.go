@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/page"
+	"github.com/conchlock/conch/internal/server/page"
 )
 
 // engine is the package that the browser runs.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/lab/cluster"
-	"github.com/conchlock/conch/internal/page"
-	"github.com/conchlock/conch/internal/page/live"
+	"github.com/conchlock/conch/internal/server/page"
+	"github.com/conchlock/conch/internal/server/page/live"
 )
 
 // ShowCluster starts peers as processes of their own and shows them on the page, which may

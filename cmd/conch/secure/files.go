@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/acl"
-	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/outfile"
+	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/sys/acl"
+	"github.com/conchlock/conch/internal/sys/outfile"
 )
 
 // write writes a certificate, and beside it its key. A new key can be read only by its owner.

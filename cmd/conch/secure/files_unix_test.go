@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/access/certs"
 )
 
 // Whoever could read a key can also read the renewed one, by the same path.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/discovery/serf"
-	"github.com/conchlock/conch/internal/plain"
+	"github.com/conchlock/conch/internal/text/plain"
 )
 
 // Keyring returns conch keyring.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/rules"
+	"github.com/conchlock/conch/internal/access/rules"
 	"github.com/conchlock/conch/internal/testkit/system"
 )
 

@@ -12,12 +12,12 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/credential"
-	"github.com/conchlock/conch/internal/rights"
-	"github.com/conchlock/conch/internal/rules"
-	"github.com/conchlock/conch/internal/secret"
-	"github.com/conchlock/conch/internal/tomlfile"
+	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/access/credential"
+	"github.com/conchlock/conch/internal/access/rights"
+	"github.com/conchlock/conch/internal/access/rules"
+	"github.com/conchlock/conch/internal/access/secret"
+	"github.com/conchlock/conch/internal/text/tomlfile"
 )
 
 // checkOptions are the flags of conch rules check.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/certs"
-	"github.com/conchlock/conch/internal/credential"
-	"github.com/conchlock/conch/internal/rules"
+	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/access/credential"
+	"github.com/conchlock/conch/internal/access/rules"
 )
 
 func TestCheckCredentials(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/access/certs"
 )
 
 // showCommand returns conch tls show.

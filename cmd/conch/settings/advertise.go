@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/ownaddr"
+	"github.com/conchlock/conch/internal/sys/ownaddr"
 )
 
 // readInterface replaces the name of a network interface in --advertise by its address. A name stays

@@ -11,7 +11,7 @@ import (
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/credential"
+	"github.com/conchlock/conch/internal/access/credential"
 )
 
 // credentialFlag names the file with the credential of a remote client. No flag takes the credential

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/tomlfile"
+	"github.com/conchlock/conch/internal/text/tomlfile"
 )
 
 // FileName is the configuration file in the state directory of a member.

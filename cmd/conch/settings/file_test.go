@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/discovery"
-	"github.com/conchlock/conch/internal/plain"
+	"github.com/conchlock/conch/internal/text/plain"
 )
 
 func allFlags() *pflag.FlagSet {

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/discovery"
-	"github.com/conchlock/conch/internal/tomlfile"
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/text/tomlfile"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // peersTable is the one key that is no flag's name: a table of the peers, for which

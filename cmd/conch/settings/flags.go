@@ -11,7 +11,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/discovery/serf"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/metrics"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/command"
-	"github.com/conchlock/conch/internal/inbound"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/server/inbound"
+	"github.com/conchlock/conch/internal/sys/command"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 
-	"github.com/conchlock/conch/internal/daemon"
+	"github.com/conchlock/conch/internal/server/daemon"
 )
 
 // Kept returns those of the settings that conch init and conch join write into the configuration file,

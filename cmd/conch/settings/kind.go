@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/outfile"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/sys/outfile"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 func (l *loader) has(flags ...string) bool { return slices.ContainsFunc(flags, l.flags.Changed) }

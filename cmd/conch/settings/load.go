@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/daemon"
-	"github.com/conchlock/conch/internal/invite"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/server/daemon"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 // Request says where the settings of a peer come from.

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/daemon"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/neterr"
-	"github.com/conchlock/conch/internal/ownaddr"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/server/daemon"
+	"github.com/conchlock/conch/internal/sys/neterr"
+	"github.com/conchlock/conch/internal/sys/ownaddr"
 )
 
 // The default ports of a member. Trial peers on one machine take the ones that follow.

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/secret"
+	"github.com/conchlock/conch/internal/access/secret"
 )
 
 // pasteGap is the pause after which a paste is taken to be over.

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/daemon"
-	"github.com/conchlock/conch/internal/invite"
+	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/server/daemon"
 	"github.com/conchlock/conch/internal/trace"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Key describes a key of the configuration file.

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/outfile"
-	"github.com/conchlock/conch/internal/statedir"
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/sys/outfile"
+	"github.com/conchlock/conch/internal/sys/statedir"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Unfinished describes a run of conch init or conch join that has not finished.

@@ -14,7 +14,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/ownaddr"
+	"github.com/conchlock/conch/internal/sys/ownaddr"
 )
 
 // machineAddr is an address of this machine.

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/invite"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 // This file has what conch join does on a machine that has joined before.

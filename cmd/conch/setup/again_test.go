@@ -11,8 +11,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
-	"github.com/conchlock/conch/internal/invite"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/sys/statedir"
 	"github.com/conchlock/conch/internal/virtual"
 )
 

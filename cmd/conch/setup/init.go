@@ -11,8 +11,8 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 // Init returns conch init.

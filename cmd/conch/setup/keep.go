@@ -11,7 +11,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/outfile"
+	"github.com/conchlock/conch/internal/sys/outfile"
 )
 
 // keepSettings writes the flags that later starts need into the configuration file.

@@ -9,8 +9,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/inbound"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/server/inbound"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 const localHelp = "With --local, the cluster is for development and CI. It is ready at once, listens only on the\n" +

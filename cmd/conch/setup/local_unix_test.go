@@ -14,9 +14,9 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/local"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/sys/statedir"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/view"
@@ -96,7 +96,7 @@ func TestLocalKeepsTheKeysOfARunningPeer(t *testing.T) {
 func TestLocalIsRefusedOnAMember(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("../../../internal/join/testdata/format-1")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("../../../internal/peer/join/testdata/format-1")); err != nil {
 		t.Fatal(err)
 	}
 	says(t, exit.False, "nothing was changed", "init", "--local", "--dir", dir, "--no-start")

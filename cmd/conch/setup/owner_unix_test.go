@@ -12,8 +12,8 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/invite"
-	"github.com/conchlock/conch/internal/join"
+	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/peer/join"
 )
 
 func TestRootKeepsOutOfAnotherUsersDirectory(t *testing.T) {

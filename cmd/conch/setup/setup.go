@@ -15,12 +15,12 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/acl"
-	"github.com/conchlock/conch/internal/inbound"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/local"
-	"github.com/conchlock/conch/internal/outfile"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/server/inbound"
+	"github.com/conchlock/conch/internal/sys/acl"
+	"github.com/conchlock/conch/internal/sys/outfile"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 // Runner runs a peer in the foreground, as conch peer does.

@@ -17,9 +17,9 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/peer"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/invite"
-	"github.com/conchlock/conch/internal/join"
-	"github.com/conchlock/conch/internal/tomlfile"
+	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/text/tomlfile"
 )
 
 func TestMain(m *testing.M) { conchtest.Main(m, func() { exit.Main(program()) }) }

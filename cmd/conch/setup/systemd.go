@@ -17,7 +17,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/statedir"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 // These are the names and places that packaging/systemd/conch.service uses.

@@ -8,8 +8,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/conchlock/conch/internal/rights"
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/access/rights"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
 

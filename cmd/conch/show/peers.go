@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/age"
+	"github.com/conchlock/conch/internal/text/age"
 	"github.com/conchlock/conch/view"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/conchlock/conch/internal/words"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Columns is how many columns the terminal has to which is written; 0: it is none, or that is

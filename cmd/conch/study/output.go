@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/outfile"
+	"github.com/conchlock/conch/internal/sys/outfile"
 	"github.com/conchlock/conch/internal/trace"
 )
 

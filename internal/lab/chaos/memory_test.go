@@ -15,12 +15,12 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/locker"
-	"github.com/conchlock/conch/internal/memo"
-	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/transport/memory"
+	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/testkit/longtest"
-	"github.com/conchlock/conch/internal/transport/memory"
 )
 
 // notes takes down what clients of nodes see.

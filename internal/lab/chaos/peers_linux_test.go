@@ -19,7 +19,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/discovery/serf"
 	"github.com/conchlock/conch/internal/lab/history"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/trace"
 )
 

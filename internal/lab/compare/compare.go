@@ -14,9 +14,9 @@ import (
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/sim"
-	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/transport/codec"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/transport/codec"
 )
 
 // Algorithm is one of those that are compared.

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/plain"
+	"github.com/conchlock/conch/internal/text/plain"
 	"github.com/conchlock/conch/internal/trace"
 )
 

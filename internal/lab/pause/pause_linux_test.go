@@ -13,7 +13,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/loopback"
-	"github.com/conchlock/conch/internal/state"
+	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/pulse"
 	"github.com/conchlock/conch/internal/trace"

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/algo/roster"
-	"github.com/conchlock/conch/internal/page"
+	"github.com/conchlock/conch/internal/server/page"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/primer"
 	"github.com/conchlock/conch/internal/lab/report/wording"
-	"github.com/conchlock/conch/internal/plain"
+	"github.com/conchlock/conch/internal/text/plain"
 	"github.com/conchlock/conch/internal/trace"
 )
 

@@ -42,7 +42,7 @@ func (a *assignment) requirements() {
 
 // schema has the lines of schemaFile that a reader needs. A test compares them with the file.
 const (
-	schemaFile = "internal/transport/wire/peers.proto"
+	schemaFile = "internal/peer/transport/wire/peers.proto"
 	schema     = `service Peers {
   rpc Link(stream Frame) returns (stream Answer);
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/period"
+	"github.com/conchlock/conch/internal/jobs/period"
 )
 
 // Calm is a second act that takes time: whatever state a network is in, from now

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/conchlock/conch/internal/memo"
+	"github.com/conchlock/conch/internal/jobs/memo"
 )
 
 // audit reads records without taking their locks. Any of these reads may fail while the cluster is

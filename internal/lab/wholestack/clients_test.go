@@ -14,8 +14,8 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/fault"
-	"github.com/conchlock/conch/internal/local"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/rpc/local"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/access/certs"
 )
 
 // Authority is an authority whose file is in a directory, where its certificates go as well.

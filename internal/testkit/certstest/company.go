@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/certs"
+	"github.com/conchlock/conch/internal/access/certs"
 )
 
 // Cert is a certificate with its key, as another authority than that of Conch may issue it.

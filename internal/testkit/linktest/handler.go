@@ -11,7 +11,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay"
 	"github.com/conchlock/conch/algo/ricartagrawala"
-	"github.com/conchlock/conch/internal/node"
+	"github.com/conchlock/conch/internal/peer/node"
 )
 
 // Patience bounds every wait of a test. Inside a bubble it costs nothing.

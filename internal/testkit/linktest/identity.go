@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/transport/link"
+	"github.com/conchlock/conch/internal/peer/transport/link"
 )
 
 func mismatches(t *testing.T, n Network) {

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/transport/link"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/transport/link"
 )
 
 // memberCases are about peers without a vote, which come and go.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/transport/link"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/transport/link"
 )
 
 // lastContact waits until the last contact with a peer is with an incarnation.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/node"
-	"github.com/conchlock/conch/internal/transport/link"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/transport/link"
 )
 
 // Network is a network under test, of the peers a, b and c. What is done to

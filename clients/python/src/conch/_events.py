@@ -1,4 +1,4 @@
-"""What the failover machine is told and what it asks for, as in internal/failover/events.go.
+"""What the failover machine is told and what it asks for, as in client/internal/failover/events.go.
 
 Times are nanoseconds by the clock of leases. The kind says which other fields count.
 """

@@ -1,6 +1,6 @@
 """Decides through which peer a client works, and when its holds move.
 
-This is the pure state machine of docs/internals/protocol.md, ported from internal/failover, whose
+This is the pure state machine of docs/internals/protocol.md, ported from client/internal/failover, whose
 comments give the reasons for its rules. The tests replay that package's recorded runs, so change
 both.
 """

@@ -41,7 +41,7 @@ class _Flight:
 
 
 class Resolver:
-    """Looks up host names by the rules of internal/resolve, whose comments give the reasons."""
+    """Looks up host names by the rules of internal/sys/resolve, whose comments give the reasons."""
 
     def __init__(self) -> None:
         self._flights: dict[str, _Flight] = {}

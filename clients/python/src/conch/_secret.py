@@ -1,4 +1,4 @@
-"""Finds a credential in text as people pass it on, like the Go package internal/secret."""
+"""Finds a credential in text as people pass it on, like the Go package internal/access/secret."""
 
 from __future__ import annotations
 

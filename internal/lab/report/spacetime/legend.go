@@ -7,8 +7,8 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
-	"github.com/conchlock/conch/internal/words"
 )
 
 // legend says what the signs mean that are used.

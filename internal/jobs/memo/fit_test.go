@@ -1,0 +1,84 @@
+package memo_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch/internal/jobs/memo"
+)
+
+func TestEarlyStart(t *testing.T) {
+	l := newLock(t)
+	daily := following(l.cron("0 3 * * *", ""))
+	early := hours(3).Add(-5 * time.Second)
+	if v := l.try(daily, early, 2); v.Key != "2027-01-08T03:00Z/cron" || v.Warnings != nil {
+		t.Errorf("five seconds early: %+v", v)
+	}
+	l.expect(hours(3), "overdue false, due Fri 04:00, next Sat 03:00, missed 0")
+	l.try(daily, early, 0)
+	if v := l.try(daily, hours(3), 0); v.Done == "" || v.Warnings != nil {
+		t.Errorf("on time: %+v", v)
+	}
+	if daily.Started = early.Add(-1); daily.OwnKey() != "2027-01-07T03:00Z/cron" {
+		t.Errorf("an earlier start has the key %s", daily.OwnKey())
+	}
+	if v := l.try(following(l.every("1h", "")), early, 0); v.Key != "2027-01-08T02:00:00Z/1h" {
+		t.Errorf("a period: %+v", v)
+	}
+}
+
+// Each case has a successful run on web1, and then a second start.
+func TestStartThatDoesNotFit(t *testing.T) {
+	newYork, err := time.LoadLocation("America/New_York")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const skipped, runs = "this start is skipped, because", "the job runs"
+	for _, c := range []struct {
+		what, expression string
+		first, second    time.Time
+		host             string
+		outcome, advice  string
+	}{
+		{"the same start elsewhere", "0 3 * * *", hours(3), hours(3), "web2", "", ""},
+		{"a late start elsewhere", "0 3 * * *", hours(3), hours(9), "web2", "", ""},
+		{"within the grace period", "0 3 * * *", hours(3), hours(3.9), "web1", "", ""},
+		{"an edited crontab", "0 3 * * *", hours(3), hours(9), "web1", skipped, "give --schedule the same times"},
+		{"an edited crontab of a frequent job", "0 * * * *", hours(3), hours(3.5), "web1", skipped, "give --schedule the same times"},
+		{"no zone, and done", "0 9-17 * * *", hours(17).In(newYork), hours(19).In(newYork), "web2", skipped, "set --zone"},
+		{"no zone, and open", "0 9-17 * * *", hours(16).In(newYork), hours(19).In(newYork), "web2", runs, "set --zone"},
+		{"a backward range, and open", "0 3 * * thu,sat,sat-sun", hours(-21), hours(27), "web2", runs, `"sat-sun" runs backwards`},
+		{"a backward range, and done", "0 3 * * mon,fri-sun", hours(-93), hours(3), "web2", skipped, `"fri-sun" runs backwards`},
+		{"a backward range, and the same start", "0 3 * * mon,fri-sun", hours(-93), hours(-93), "web2", "", ""},
+	} {
+		l := newLock(t)
+		s := following(l.cron(c.expression, ""))
+		l.try(s, c.first, 0)
+		s.By = "root@" + c.host + " (process 8, report)"
+		v := l.try(s, c.second, 0)
+		text := strings.Join(v.Warnings, "\n")
+		if v.Runs() != (c.outcome == runs) || (text == "") != (c.outcome == "") || !strings.HasPrefix(text, c.outcome) || !strings.Contains(text, c.advice) {
+			t.Errorf("%s: %+v", c.what, v)
+		}
+	}
+}
+
+func TestOtherTimeZoneData(t *testing.T) {
+	l := newLock(t)
+	for key, s := range map[string]memo.Start{
+		"2027-01-08T06:00+10:00/cron":             following(l.cron("0 6 * * *", "Asia/Tokyo")),
+		"2027-01-08T06:00:00+10:00/6h/Asia/Tokyo": following(l.every("6h", "Asia/Tokyo")),
+	} {
+		l := newLock(t)
+		l.try(once(key, 0), hours(-4), 0)
+		if v := l.try(s, hours(-3), 0); !v.Runs() || !warns(v, "update tzdata") {
+			t.Errorf("after %s: %+v", key, v)
+		}
+	}
+	hourly, repeated := following(l.cron("0 * * * *", "Europe/Berlin")), time.Date(2027, 10, 31, 0, 0, 0, 0, time.UTC)
+	l.try(hourly, repeated, 0)
+	if v := l.try(hourly, repeated.Add(time.Hour), 0); !v.Runs() || v.Warnings != nil {
+		t.Errorf("the hour that the clocks repeat: %+v", v)
+	}
+}

@@ -1,0 +1,228 @@
+package memo
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/view"
+)
+
+// success is what a timetable needs of a successful run.
+type success struct {
+	key string
+	at  time.Time
+}
+
+// timetable compares the runs of a job with its schedule, at one moment.
+type timetable struct {
+	period.Schedule
+	now    time.Time
+	grace  time.Duration
+	since  time.Time // Earlier runs belong to another cron schedule.
+	pauses []span
+
+	keys   period.Parser
+	done   map[time.Time]bool // by the start of the period
+	latest *period.Period     // the latest one that is done
+	// from is the time since which the listed runs have all followed the schedule. It is zero if
+	// there is no such run.
+	from time.Time
+}
+
+// newTimetable returns an empty timetable for the schedule of a job whose latest run has the given
+// key, or nil if the job has no schedule. A cron schedule stays in force after a run with another key,
+// such as one that was started by hand, as long as any of its runs is listed.
+func (m *Memo) newTimetable(key string, successes []success, now time.Time) (*timetable, error) {
+	t := &timetable{now: now, pauses: m.pauses(now), done: make(map[time.Time]bool)}
+	if p, ok := t.keys.Parse(key); ok && !p.Schedule.IsCron() {
+		t.Schedule = p.Schedule
+		return t, nil
+	}
+	scheduled := func(r success) bool {
+		p, ok := t.keys.Parse(r.key)
+		return ok && p.Schedule.IsCron()
+	}
+	if m.kept.GetSchedule() == nil || !scheduled(success{key: key}) && !slices.ContainsFunc(successes, scheduled) {
+		return nil, nil
+	}
+	s, ok, err := m.cron()
+	if !ok {
+		return nil, err
+	}
+	kept := m.kept.GetSchedule()
+	t.Schedule, t.grace = s, kept.GetGrace().AsDuration()
+	if since := kept.GetSince().AsTime(); !isFuture(since, now) {
+		t.since = since
+	}
+	return t, nil
+}
+
+// maxEarly is how long before its period a run may begin at most, and still count for it.
+const maxEarly = time.Hour
+
+// isEarly reports whether a run that began at a given time is too early to count for its period.
+func isEarly(p period.Period, at time.Time) bool {
+	early := p.Start().Sub(at)
+	return early > ClockTolerance && early > min(maxEarly, p.End().Sub(p.Start()))
+}
+
+// add enters a successful run. One that was done too early counts for the period in which it really
+// ran, and one that is dated in the future does not count, so a wrong clock cannot silence an alert.
+func (t *timetable) add(r success) {
+	named, ok := t.keys.Parse(r.key)
+	if !ok || isFuture(r.at, t.now) {
+		return
+	}
+	p, ok := t.Find(named)
+	if ok && isEarly(p, r.at) {
+		p = t.At(r.at)
+	}
+	start := p.Start()
+	if !ok || start.Before(t.since) {
+		t.from = time.Time{}
+		return
+	}
+	if t.from.IsZero() { // No run was expected before the first one, even if that was for an old period.
+		t.from = later(start, t.At(r.at).Start())
+	}
+	if t.done[start] = true; t.latest == nil || start.After(t.latest.Start()) {
+		t.latest = new(p)
+	}
+}
+
+// pauseOf returns a pause that may have made a period's start skip, if there is one.
+func (t *timetable) pauseOf(p period.Period) (span, bool) {
+	for _, s := range t.pauses {
+		if s.until.After(p.Start().Add(-period.Early)) && s.since.Before(p.End()) && !s.since.After(t.deadline(p)) {
+			return s, true
+		}
+	}
+	return span{}, false
+}
+
+// required returns the first period from p on that must have a run.
+func (t *timetable) required(p period.Period) period.Period {
+	for {
+		s, paused := t.pauseOf(p)
+		if !paused && !p.Optional() {
+			return p
+		}
+		if p = p.Next(); paused && t.At(s.until).Start().After(p.Start()) {
+			p = t.At(s.until)
+		}
+	}
+}
+
+// deadline returns when a job becomes overdue if it has no success for a period.
+func (t *timetable) deadline(p period.Period) time.Time {
+	if t.IsCron() {
+		return p.Start().Add(t.grace)
+	}
+	return p.End()
+}
+
+// firstOpen returns the first period after the latest success. Without one, it is the period in which
+// the job was first tried.
+func (t *timetable) firstOpen(j *view.Job, attempt *Run) period.Period {
+	if t.latest != nil {
+		return t.latest.Next()
+	}
+	tried := attempt.At
+	if j.Failing && j.Failure.Since.Before(tried) {
+		tried = j.Failure.Since
+	}
+	open := t.For(later(tried, t.since))
+	if p, ok := t.find(attempt.Key); ok && p.Start().Before(open.Start()) && !p.Start().Before(t.since) {
+		return p
+	}
+	return open
+}
+
+// find returns the period of the schedule that a key names.
+func (t *timetable) find(key string) (period.Period, bool) {
+	if p, ok := t.keys.Parse(key); ok {
+		return t.Find(p)
+	}
+	return period.Period{}, false
+}
+
+// fill sets the fields of a job that depend on its schedule, given its latest run.
+func (t *timetable) fill(j *view.Job, latest *Run) {
+	j.Schedule, j.Cron, j.Grace = t.String(), t.IsCron(), t.grace
+	j.Next = printableTime(t.At(t.now).End())
+	open := t.firstOpen(j, latest)
+	switch {
+	case t.latest == nil:
+		t.from = open.Start()
+	case t.from.IsZero(): // The job has come back to this schedule with its latest run.
+		t.from = t.At(latest.At).Start()
+	}
+	if j.Running != nil {
+		if p, ok := t.find(j.Running.Key); ok {
+			t.done[p.Start()] = true
+		}
+	}
+	t.countMissed(j)
+	if j.Pause != nil {
+		return
+	}
+
+	switch open = t.required(open); {
+	case j.Running != nil && t.IsCron():
+		open = t.required(t.after(j.Running))
+	case t.done[open.Start()]: // It is running.
+		open = t.required(open.Next())
+	}
+	j.Due = printableTime(t.deadline(open))
+	if isFuture(latest.At, t.now) {
+		j.Warning = fmt.Sprintf("the run of %s by %s is dated in the future, and does not count: a clock is wrong", latest.Key, latest.By)
+		if t.latest == nil { // Nothing shows that the job has run in time.
+			j.Due = t.now
+		}
+	}
+	j.Overdue = !t.now.Before(j.Due)
+}
+
+// after returns the first scheduled time that a running job keeps from its run.
+func (t *timetable) after(running *Run) period.Period {
+	p, ok := t.find(running.Key)
+	if !ok || isEarly(p, running.At) || p.Start().Before(t.since) {
+		p = t.For(running.At)
+	}
+	if t.latest != nil && t.latest.Start().After(p.Start()) {
+		p = *t.latest
+	}
+	return p.Next()
+}
+
+// countMissed counts the periods without a success whose deadline has passed, or that a later
+// success has overtaken.
+func (t *timetable) countMissed(j *view.Job) {
+	p := t.At(t.now.Add(-t.grace))
+	if !t.IsCron() {
+		p = p.Previous()
+	}
+	if t.latest != nil && t.latest.Start().After(p.Start()) {
+		p = *t.latest
+	}
+	for start := p.Start(); !start.Before(t.from) && j.Missed < view.MaxMissed; start = p.Start() {
+		s, paused := t.pauseOf(p)
+		if !t.done[start] && !p.Optional() && !paused {
+			if j.Missed++; j.Missed == 1 {
+				j.LastMissed = printableTime(start)
+			}
+		}
+		if p = p.Previous(); paused && t.At(s.since).Start().Before(p.Start()) {
+			p = t.At(s.since)
+		}
+	}
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,163 @@
+// Package board asks all peers of a cluster what they know of its locks, for as long as
+// somebody looks, and puts that together. It also carries what somebody wants of a holder
+// to the holder's peer.
+//
+// Nothing here takes part in an algorithm: a view is for people, and for programs that
+// show it to people.
+package board
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/hold/quota"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/view"
+)
+
+// Report is what one peer knows of a lock, or of all.
+type Report struct {
+	Locks []node.LockState // sorted by name
+	More  int              // locks that are not listed
+	// Warning is that of the peer's store, in a report of all locks.
+	Warning string
+	// Guests are, in a voter's report, the peers without a vote that may hold or want the
+	// lock, sorted by name.
+	Guests []node.PeerStatus
+}
+
+// Local is this peer. Its methods are safe for concurrent use.
+type Local interface {
+	// Look says what is known here of a lock or, with an empty name, of all.
+	Look(lock string) Report
+	// Changed returns a channel that is closed when Look may say something else.
+	Changed(lock string) <-chan struct{}
+	// Steer tells the holder of a lock what somebody wants, and returns what there
+	// is to say of it then; nil if nobody here holds the lock with that token.
+	Steer(lock string, w node.Demand) (*node.HoldState, error)
+	// Peers lists the others, sorted by name.
+	Peers() []node.PeerStatus
+	// Knows reports whether another peer belongs to the cluster now.
+	Knows(peer algo.PeerName) bool
+	// PeersChanged returns a channel that is closed when Peers or Knows says something else.
+	PeersChanged() <-chan struct{}
+}
+
+// Carrier reaches the other peers.
+type Carrier interface {
+	// Watch tells what a peer knows of a lock, or of all, now and whenever that
+	// changes, until ctx ends or the peer does not answer any more.
+	Watch(ctx context.Context, peer algo.PeerName, lock string, tell func(Report)) error
+	// Steer has a peer tell the holder of a lock what somebody wants: as Local.Steer.
+	Steer(ctx context.Context, peer algo.PeerName, lock string, w node.Demand) (*node.HoldState, error)
+}
+
+// Board is one peer's. Its methods are safe for concurrent use.
+type Board struct {
+	self    algo.PeerName
+	local   Local
+	carrier Carrier
+	unseen  func([]view.Silent) string
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	work    sync.WaitGroup
+
+	mu        sync.Mutex
+	watches   map[string]*watch // by lock, or "" for all
+	watched   tally
+	watchedBy map[string]tally // by quota.Client
+}
+
+// New returns the board of a peer. Unseen returns View.Incomplete for the peers that are silent.
+func New(self algo.PeerName, local Local, carrier Carrier, unseen func([]view.Silent) string) *Board {
+	b := &Board{self: self, local: local, carrier: carrier, unseen: unseen, watches: make(map[string]*watch), watched: make(tally), watchedBy: make(map[string]tally)}
+	b.ctx, b.cancel = context.WithCancel(context.Background())
+	return b
+}
+
+// Close ends what is under way. Views end with fault.ErrClosed.
+func (b *Board) Close() {
+	b.mu.Lock()
+	b.cancel()
+	b.mu.Unlock()
+	b.work.Wait()
+}
+
+// Watch tells what is known of a lock or, with an empty name, of all, now and whenever
+// it changes, but not more often than pace allows, until ctx ends or tell returns an
+// error. The first view comes when every peer that can be reached has answered, or after
+// a second.
+func (b *Board) Watch(ctx context.Context, lock string, tell func(view.View) error) error {
+	release, err := b.reserve(quota.Client(ctx), lock)
+	if err != nil {
+		return err
+	}
+	defer release()
+	w, err := b.join(lock)
+	if err != nil {
+		return err
+	}
+	defer b.leave(w)
+	if err := w.first(ctx); err != nil {
+		return err
+	}
+	for {
+		changed := w.next()
+		began := time.Now()
+		v := w.view()
+		rest := restAfter(lock, time.Since(began))
+		if err := tell(v); err != nil {
+			return err
+		}
+		if err := w.wait(ctx, nil, time.After(rest)); err != nil {
+			return err
+		}
+		if err := w.wait(ctx, changed, lapse(&v)); err != nil {
+			return err
+		}
+	}
+}
+
+// Look tells it once.
+func (b *Board) Look(ctx context.Context, lock string) (view.View, error) {
+	w, err := b.join(lock)
+	if err != nil {
+		return view.View{}, err
+	}
+	defer b.leave(w)
+	if err := w.first(ctx); err != nil {
+		return view.View{}, err
+	}
+	return w.view(), nil
+}
+
+// join returns the watch of a lock, begun if need be.
+func (b *Board) join(lock string) (*watch, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.ctx.Err() != nil {
+		return nil, fault.ErrClosed
+	}
+	w := b.watches[lock]
+	if w == nil {
+		w = &watch{board: b, lock: lock, answers: make(map[algo.PeerName]*answer), changed: make(chan struct{}), named: make(chan struct{}, 1)}
+		w.ctx, w.cancel = context.WithCancel(b.ctx)
+		b.watches[lock] = w
+		b.work.Go(w.run)
+	}
+	w.users++
+	return w, nil
+}
+
+// leave ends the watch of a lock when nobody looks any more.
+func (b *Board) leave(w *watch) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if w.users--; w.users == 0 {
+		w.cancel()
+		delete(b.watches, w.lock)
+	}
+}

@@ -1,0 +1,165 @@
+package join_test
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/virtual"
+)
+
+func keysIn(dir string) []byte { return must(os.ReadFile(filepath.Join(dir, join.File))) }
+
+// wantMember checks that a directory is still that of a member that works.
+func (w *world) wantMember(name, dir string) {
+	w.t.Helper()
+	p, err := w.try(conch.Config{Name: name, Dir: dir})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	lock(w.t, p)
+}
+
+// The second process finds the directory empty, and goes on when it has become a member's.
+func TestSecondProcessKeepsTheKeys(t *testing.T) {
+	t.Run("init", func(t *testing.T) {
+		inWorld(t, func(t *testing.T, w *world) {
+			dir, second := t.TempDir(), make(chan error)
+			go func() {
+				w.pass(time.Second)
+				_, err := w.Init(t.Context(), conch.Config{Name: "z", Dir: dir})
+				second <- err
+			}()
+			must(w.Init(t.Context(), conch.Config{Name: "a", Dir: dir}))
+			wantRefusal(t, <-second, "Dir", "meanwhile")
+			w.wantMember("a", dir)
+		})
+	})
+	t.Run("join", func(t *testing.T) {
+		inWorld(t, func(t *testing.T, w *world) {
+			w.found("a")
+			dir, invitation, second := t.TempDir(), w.invite("a", conch.Invite{}), make(chan error)
+			w.SetCut("z", "a", true)
+			go func() {
+				_, err := w.try(conch.Config{Name: "z", Dir: dir, Invitation: invitation})
+				second <- err
+			}()
+			w.pass(time.Second)
+			_ = must(w.try(conch.Config{Name: "b", Dir: dir, Invitation: invitation})).Close()
+			w.SetCut("z", "a", false)
+			if <-second == nil {
+				t.Error("both have joined")
+			}
+			w.wantMember("b", dir)
+		})
+	})
+}
+
+func TestMemberWithoutItsStateFile(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.found("a")
+		cfg := conch.Config{Name: "b", Dir: t.TempDir(), Invitation: w.invite("a", conch.Invite{})}
+		_ = must(w.try(cfg)).Close()
+		must(0, os.Remove(filepath.Join(cfg.Dir, state.File)))
+		before := keysIn(cfg.Dir)
+
+		_, err := w.try(cfg)
+		wantRefusal(t, err, "Invitation", "has been used")
+		if after, _ := os.ReadFile(filepath.Join(cfg.Dir, join.File)); !bytes.Equal(after, before) {
+			t.Error("a refused invitation has changed the keys")
+			must(0, os.WriteFile(filepath.Join(cfg.Dir, join.File), before, 0o600))
+		}
+
+		w.stop("a") // So nobody calls.
+		_, err = w.Init(t.Context(), conch.Config{Name: "b", Dir: cfg.Dir})
+		wantRefusal(t, err, "Dir", "second cluster", "conch join")
+		cfg.Invitation = foundingFile("b.invalid")
+		if _, err := w.tryFor(10*time.Second, cfg); err == nil {
+			t.Error("a founding file has founded a second cluster")
+		}
+	})
+}
+
+func TestLeavingDeletesTheKeyOfTheCA(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		dir := t.TempDir()
+		b := must(w.try(conch.Config{Name: "b", Dir: dir, Invitation: w.found("a")}))
+		hasCA := func() bool { return bytes.Contains(keysIn(dir), []byte(`"authorities"`)) }
+		before := hasCA()
+		await(t, "b to connect", func() bool { return b.Ready() == nil })
+		must(b.Leave(t.Context(), by()))
+		if wantRemoved(t, b); !before || hasCA() {
+			t.Errorf("it had the key: %v, and still has it: %v", before, hasCA())
+		}
+	})
+}
+
+// joinWithClock lets a machine join with an empty directory, which is made by a clock that is off.
+func (w *world) joinWithClock(name, invitation string, off time.Duration) conch.Config {
+	dir := w.t.TempDir()
+	host := join.Host{
+		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return w.Dial(ctx, name, addr) },
+		Bind: func(addr string) (net.Listener, error) { return w.Bind(name, addr) },
+		Disk: skewedDirectory{join.Directory(dir), off},
+	}
+	must(join.Enter(w.t.Context(), host, join.Options{Name: name, Advertise: virtual.Addr(name), Invitation: invitation, Logger: slog.New(slog.DiscardHandler)})).Close()
+	return conch.Config{Name: name, Dir: dir}
+}
+
+type skewedDirectory struct {
+	join.Directory
+	off time.Duration
+}
+
+func (d skewedDirectory) Enter(name algo.PeerName, r membership.Record) error {
+	return state.Enter(string(d.Directory), name, r, time.Now().Add(d.off))
+}
+
+func TestRejoinWithWrongClock(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.three()
+		invitation := w.invite("a", conch.Invite{Reusable: true})
+		var last conch.Token
+		const year = 365 * 24 * time.Hour
+		for _, offset := range []time.Duration{-year, year, -year} {
+			w.stop("c")
+			c := must(w.try(w.joinWithClock("c", invitation, offset)))
+			w.awaitVoters("c", "[a b c]")
+			w.stop("b") // The vote of c is needed.
+			hold := must(c.Mutex("x").Lock(t.Context()))
+			if token := hold.Token(); token <= last || int64(token) > time.Now().UnixMicro() {
+				t.Errorf("with a clock that is %s off, the token %d follows %d", offset, token, last)
+			}
+			last = hold.Token()
+			must(0, hold.Unlock())
+			w.start("", "b")
+		}
+	})
+}
+
+func TestOldCopyOfADirectoryStops(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.found("a")
+		cfg := w.joinWithClock("b", w.invite("a", conch.Invite{}), 0)
+		old := conch.Config{Name: "b", Dir: t.TempDir()}
+		must(0, os.CopyFS(old.Dir, os.DirFS(cfg.Dir)))
+		lock(t, must(w.try(cfg)))
+		w.stop("b")
+		b := must(w.try(old))
+		w.pass(time.Minute)
+		if err := b.Err(); err == nil || !strings.Contains(err.Error(), "an old copy: empty it, and join again") {
+			t.Errorf("got %v", err)
+		}
+	})
+}

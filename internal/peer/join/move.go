@@ -1,0 +1,321 @@
+package join
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/peer/voters"
+	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/internal/sys/ownaddr"
+)
+
+// This file has what a member does before its peer starts, if the machine has a new address.
+//
+// Nobody can tell a machine that has moved from a copy of it, and a copy that kept its vote would
+// vote a second time. So the machine joins again, with its old key in place of an invitation. To the
+// cluster that is a lost disk: one version ends the old key and its vote, for all copies at once.
+// The steps are these, and a start after a crash goes on from any of them:
+//
+//  1. The machine stores a second key, keys.Next.
+//  2. The voters agree on a version that lists that key.
+//  3. The machine replaces its state by an empty one that has this version.
+//  4. It makes the second key its own.
+//
+// That needs a majority of the other voters. Without one, the peer starts with its old key, and has
+// no links, because nobody dials its address. See displaced.go.
+
+const (
+	// addressWait is how long a member waits for its recorded address, because a VPN may only be late.
+	addressWait = 30 * time.Second
+	// askFirst is the number of members that a mover asks. The voters come first.
+	askFirst = 16
+)
+
+// mover is an entrant that has joined at an earlier start.
+type mover struct {
+	*entrant
+	began time.Time
+	known algo.Configuration // the latest that it has heard of
+}
+
+// chosen reports whether the operator has said where the member is, so that it takes no address by itself.
+func (e *entrant) chosen() bool {
+	return e.keys.Local || e.given || cmp.Or(e.Listen, e.keys.Listen) != ""
+}
+
+// move sets the address at which the peer starts. If that is not the recorded one, it joins again
+// first, and keeps trying for as long as a member could admit it.
+func (e *entrant) move(ctx context.Context) error {
+	if e.keys.Local || !e.keys.listedIn(e.config) && !e.keys.movedIn(e.config) {
+		return nil
+	}
+	m := &mover{e, time.Now(), e.config}
+	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: askEvery}
+	for reason := ""; ; {
+		err := m.round(ctx)
+		if !errors.As(err, new(obstacle)) {
+			return err
+		}
+		if ctx.Err() == nil && err.Error() != reason {
+			reason = err.Error()
+			e.Logger.Warn("cannot start yet, and keeps trying", "reason", reason)
+		}
+		if !pauses.Wait(ctx) {
+			return fmt.Errorf("cannot start the member (%s): %w", cmp.Or(reason, err.Error()), context.Cause(ctx))
+		}
+	}
+}
+
+// obstacle is an error that another round may cure.
+type obstacle string
+
+func (o obstacle) Error() string { return string(o) }
+
+// round returns nil once the peer can start.
+func (m *mover) round(ctx context.Context) error {
+	if err := m.checkDisk(); err != nil {
+		return err
+	}
+	if m.keys.movedIn(m.known) {
+		if err := m.takeNextKey(); err != nil {
+			return err
+		}
+	}
+	own, _ := m.known.Member(algo.PeerName(m.keys.Name))
+	_, port, _ := net.SplitHostPort(own.Addr)
+	if m.addr = own.Addr; m.given {
+		m.addr = invite.WithPort(m.Advertise, port)
+	}
+	if m.addr == own.Addr && (m.chosen() || !m.lacks(own.Addr)) {
+		return nil
+	}
+	// Only the stored version counts here, because the peer would start with that.
+	if decidesAlone(m.config, own.Name) {
+		return m.moveAlone(ctx, own)
+	}
+	// Another stored address means that an earlier start has waited.
+	if !m.given && m.keys.Addr == own.Addr && time.Since(m.began) < addressWait {
+		return obstacle(fmt.Sprintf("this machine does not have its address %s, and takes another one after %s", hostOf(own.Addr), addressWait))
+	}
+	return m.rejoin(ctx, own)
+}
+
+// checkDisk fails if another process has finished the move. Nothing locks the directory while a mover
+// waits, and the end of the old key must not be taken for a removal.
+func (m *mover) checkDisk() error {
+	k, err := readKeys(m.Disk)
+	if err == nil && (k.State == Empty || k.Key.fingerprint() != m.keys.Key.fingerprint()) {
+		return refuse("Dir", "another peer has used it meanwhile: stop that one, and start this one again")
+	}
+	return err
+}
+
+// decidesAlone reports whether a member is a majority by itself.
+func decidesAlone(c algo.Configuration, name algo.PeerName) bool {
+	return slices.Equal(c.Voters(), []algo.PeerName{name})
+}
+
+// moveAlone is for the only voter, whose copy would be a second cluster. That is harmless only if no
+// member and no client can reach both. Otherwise the operator vouches, by giving the address.
+func (m *mover) moveAlone(ctx context.Context, own algo.Member) error {
+	if !m.given {
+		if err := m.guessAddr(own); err != nil {
+			return refuse("Advertise", "%v", err)
+		}
+		reusable := slices.ContainsFunc(m.config.Invitations, func(i algo.Invitation) bool { return i.Reusable })
+		if len(m.config.Members) > 1 || len(m.config.Clients) > 0 || reusable {
+			return refuse("Advertise", "this machine does not have the address %s of %s, the cluster's only voter. It may be a copy of another machine, "+
+				"and would then hand out the same locks: %s. If it is %[2]s itself, run conch peer --advertise %[4]s, or put advertise = %[4]q into the service's configuration file",
+				hostOf(own.Addr), own.Name, startAgain, m.addr)
+		}
+	}
+	asker, err := m.asker()
+	if err != nil {
+		return err
+	}
+	defer asker.Close()
+	if _, answers := asker.ask(ctx, own.Addr, hasKey(own.Key)); answers {
+		return errCopy(own)
+	}
+	m.Logger.Warn("the cluster's only voter has a new address. If this machine is a copy of another, the two hand out the same locks", "addr", m.addr, "before", own.Addr)
+	return context.Cause(ctx)
+}
+
+func errCopy(own algo.Member) *Refusal {
+	return refuse("Name", "%s runs at %s, so this machine is a copy of it: %s", own.Name, own.Addr, startAgain)
+}
+
+// guessAddr sets the address of a machine that no member answers.
+func (m *mover) guessAddr(own algo.Member) error {
+	lost, port, _ := net.SplitHostPort(own.Addr)
+	host, err := m.Successor(lost)
+	if err != nil {
+		return obstacle(fmt.Sprintf("this machine does not have its address %s, and %v", lost, err))
+	}
+	m.addr = net.JoinHostPort(host, port)
+	return nil
+}
+
+// asker returns a Member that is not started, for its exchanges.
+func (m *mover) asker() (*Member, error) {
+	asker, err := m.member(nil)
+	if err == nil {
+		asker.config.Store(new(m.known))
+	}
+	return asker, err
+}
+
+// rejoin asks the members, and applies at one that can admit this machine. It returns nil if there is none.
+func (m *mover) rejoin(ctx context.Context, own algo.Member) error {
+	asker, err := m.asker()
+	if err != nil {
+		return err
+	}
+	defer asker.Close()
+	others := asker.others(m.known)
+	spares := slices.DeleteFunc(slices.Clone(others), func(o algo.Member) bool { return o.Votes })
+	members := slices.Concat([]algo.Member{own}, slices.DeleteFunc(others, func(o algo.Member) bool { return !o.Votes }), spares)
+	replies := asker.askAll(ctx, members[:min(len(members), 1+askFirst)])
+	switch later, err := m.hear(replies); {
+	case err != nil || ctx.Err() != nil:
+		return cmp.Or(err, context.Cause(ctx))
+	case later:
+		return m.round(ctx)
+	case replies[0].Version > 0:
+		return errCopy(own)
+	}
+	admitter := slices.IndexFunc(replies, func(r reply) bool { return r.Admits })
+	witness := max(admitter, slices.IndexFunc(replies, func(r reply) bool { return r.Version > 0 }))
+	if _, port, _ := net.SplitHostPort(own.Addr); !m.given && witness > 0 {
+		m.addr = net.JoinHostPort(ownaddr.Fixed(replies[witness].local), port)
+	} else if !m.given {
+		err = m.guessAddr(own)
+	}
+	if err != nil || admitter < 0 {
+		return err
+	}
+	return m.apply(ctx, asker, own, members[admitter])
+}
+
+// hear takes the latest version from the replies, and reports whether that is news. It fails if the
+// member was removed.
+func (m *mover) hear(replies []reply) (later bool, err error) {
+	if err := m.checkDisk(); err != nil {
+		return false, err
+	}
+	for _, r := range replies {
+		if r.Configuration != nil && r.Configuration.Version > m.known.Version {
+			m.known, later = algo.Configuration(*r.Configuration), true
+		}
+	}
+	if slices.ContainsFunc(replies, func(r reply) bool { return r.excludes(m.known) }) {
+		m.keys.State = Removed
+		return false, cmp.Or(m.keys.write(m.Disk), errRemoved(m.keys.Name))
+	}
+	return later, nil
+}
+
+// apply takes the first two steps of a move at a member, and then goes on with the next round.
+func (m *mover) apply(ctx context.Context, asker *Member, own, at algo.Member) error {
+	if m.keys.Next == nil {
+		m.keys.Next = &privateKey{certs.NewKey()}
+		if err := m.keys.write(m.Disk); err != nil {
+			return err
+		}
+	}
+	old, err1 := asker.certificate()
+	next, err2 := m.keys.certifyNext()
+	if err := cmp.Or(err1, err2); err != nil {
+		return err
+	}
+	port, err := m.openVacancy(cmp.Or(m.Listen, m.keys.Listen, listenFor(m.addr)), next)
+	if err != nil {
+		return err
+	}
+	r, err := m.exchange(ctx, at.Addr, old, hasKey(at.Key), request{Join: &application{
+		Name: own.Name, Addr: m.addr, ClientAddr: m.clientAddrAt(own, m.addr), Key: m.keys.Next.fingerprint(),
+	}})
+	port.close()
+	switch {
+	case err != nil:
+		return obstacle(err.Error())
+	case r.Refusal != nil && r.Refusal.Field == "Name":
+		return r.Refusal
+	case r.Refusal != nil: // The recorded address may come back, or an earlier request may have succeeded.
+		return obstacle(r.Refusal.Text)
+	case r.Later != "":
+		return obstacle(fmt.Sprintf("%s: %s", at.Addr, r.Later))
+	}
+	r, _ = m.exchange(ctx, at.Addr, next, hasKey(at.Key), request{CA: m.keys.CA})
+	if later, _ := m.hear([]reply{{Listed: true, Configuration: r.Configuration}}); !later {
+		return obstacle(fmt.Sprintf("%s has admitted this machine, but does not list it", at.Addr))
+	}
+	return m.round(ctx)
+}
+
+// clientAddrAt returns where the member serves clients if its peer is at addr.
+func (e *entrant) clientAddrAt(own algo.Member, addr string) string {
+	return cmp.Or(clientAddr(e.ClientAddr, addr), voters.MovedAlong(own, addr))
+}
+
+// takeNextKey takes the last two steps of a move. No peer runs with the second key before both are
+// done, so the first of them can be repeated.
+func (m *mover) takeNextKey() error {
+	own, _ := m.known.Member(algo.PeerName(m.keys.Name))
+	if err := m.Disk.Reenter(own.Name, membership.Record{ID: state.NewID(), Configuration: m.known}); err != nil {
+		return refuse("Dir", "%v", err)
+	}
+	m.config = m.known
+	m.keys.Key, m.keys.Next, m.keys.Addr, m.keys.ClientAddr = *m.keys.Next, nil, own.Addr, own.ClientAddr
+	if err := m.keys.write(m.Disk); err != nil {
+		return err
+	}
+	m.Logger.Warn("this machine has a new address, and has joined its cluster again", "addr", own.Addr)
+	return nil
+}
+
+// movedIn reports whether a configuration lists the member's second key.
+func (k *keys) movedIn(c algo.Configuration) bool {
+	return k.Next != nil && c.Pins(algo.MemberKey, k.Name, k.Next.fingerprint())
+}
+
+// certifyNext issues a certificate for the second key.
+func (k keys) certifyNext() (*tls.Certificate, error) {
+	k.Key = *k.Next
+	signer, _ := k.authority(k.CA)
+	return k.certify(signer)
+}
+
+// lacks reports whether the machine certainly does not have the host of an address.
+func (h Host) lacks(addr string) bool { return h.Lacks != nil && h.Lacks(hostOf(addr)) }
+
+// checkMove returns the reply to a member that may not join again now, or nil.
+func (m *Member) checkMove(old algo.Member) *reply {
+	// The old key would end safely even so, but the member would lose its holds to a copy.
+	if _, answers := m.ask(m.ctx, old.Addr, hasKey(old.Key)); answers {
+		return &reply{Refusal: errCopy(old)}
+	}
+	if m.cluster.Load().Survey().Peers[old.Name].Present > 0 { // Only this member's link to it may be broken.
+		return &reply{Later: fmt.Sprintf("a voter still reaches %s, so this machine may be a copy of it", old.Name)}
+	}
+	if !m.majorityWithout(old.Name) {
+		return &reply{Later: "the other voters are no majority"}
+	}
+	return nil
+}
+
+// Reenter implements Disk.
+func (d Directory) Reenter(name algo.PeerName, r membership.Record) error {
+	return state.Reenter(string(d), name, r, time.Now())
+}

@@ -1,0 +1,78 @@
+package join_test
+
+import (
+	"context"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/peer"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/virtual"
+)
+
+// pair starts the founder a and the member b on the loopback interface.
+func pair(t *testing.T) (a, b *conch.Peer) {
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	cfg := conch.Config{Name: "a", Dir: t.TempDir(), Advertise: l.Addr().String(), TTL: time.Second}
+	synctest.Test(t, func(t *testing.T) { // This spares the five seconds.
+		must(conch.Init(t.Context(), env.On(cfg, peer.Env{Host: join.Host{Bind: func(string) (net.Listener, error) { return virtual.NewListener(), nil }}})))
+	})
+	start := func(cfg conch.Config) *conch.Peer {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		p := must(conch.Join(ctx, cfg))
+		t.Cleanup(func() { _ = p.Close() })
+		return p
+	}
+	_ = l.Close()
+	a = start(conch.Config{Dir: cfg.Dir})
+	b = start(conch.Config{Name: "b", Dir: t.TempDir(), Listen: "127.0.0.1:0", Invitation: must(a.Invite(t.Context(), conch.Invite{}, by()))})
+	lock(t, b)
+	return a, b
+}
+
+func TestRemovalClosesConnections(t *testing.T) {
+	t.Parallel()
+	a, b := pair(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	watch := func(creds credentials.TransportCredentials) (grpc_health_v1.Health_WatchClient, error) {
+		conn := must(grpc.NewClient(a.Addr(), grpc.WithTransportCredentials(creds)))
+		t.Cleanup(func() { _ = conn.Close() })
+		stream, err := grpc_health_v1.NewHealthClient(conn).Watch(ctx, new(grpc_health_v1.HealthCheckRequest))
+		if err == nil {
+			_, err = stream.Recv()
+		}
+		return stream, err
+	}
+	if _, err := watch(insecure.NewCredentials()); err == nil {
+		t.Error("plain text is served")
+	}
+	asB := credentials.NewTLS(env.Open(b).Member.Certs().Client("a", "h2"))
+	stream := must(watch(asB))
+	must(a.Remove(ctx, conch.Removal{Name: "b"}, by()))
+	if _, err := stream.Recv(); err == nil || ctx.Err() != nil {
+		t.Fatalf("the connection stays open: %v", err)
+	}
+	if _, err := watch(asB); err == nil {
+		t.Error("b connects again")
+	}
+	wantRemoved(t, b)
+}
+
+func TestInitHearsOldPeers(t *testing.T) {
+	t.Parallel()
+	a, _ := pair(t)
+	_ = a.Close()
+	_, err := conch.Init(t.Context(), conch.Config{Name: "a", Dir: t.TempDir(), Listen: a.Addr()})
+	wantRefusal(t, err, "Listen", "second cluster")
+}

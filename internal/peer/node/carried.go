@@ -1,0 +1,164 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/trace"
+)
+
+// A hold with a ticket is carried: its program may have taken it to another peer at any
+// moment, without a word to this one. So only Hold.Release frees its lock. At every other
+// end the node lets it go, and the voters keep the lock for it until its lease ends.
+
+// carried is what a hold has from its Issue or Resume on. Node.mu guards it.
+type carried struct {
+	ticket   algo.Ticket
+	issued   chan struct{} // It is closed when the ticket is set.
+	renewed  func()
+	accepted func() <-chan struct{} // See locker.Move. It is nil unless the hold was resumed.
+	letGo    bool                   // This peer has let it go, and has not heard of its end.
+	over     chan struct{}          // It is closed when no peer can resume the hold.
+}
+
+// finish notes that the program has unlocked, or that a majority refuses the ticket.
+func (c *carried) finish() {
+	select {
+	case <-c.over:
+	default:
+		close(c.over)
+	}
+}
+
+var (
+	errNotYet  = fault.Errorf(fault.ErrAskAgain, "the hold still waits for the voters, so it cannot have a ticket yet: try again")
+	errVoid    = fmt.Errorf("%w: it was unlocked, or the lock has passed on", fault.ErrLost)
+	errRevoked = fmt.Errorf("%w: it was ended by force", fault.ErrRevoked)
+)
+
+// Movable returns nil if holds can have tickets, and otherwise why they cannot.
+func (n *Node) Movable() error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.movable()
+}
+
+func (n *Node) movable() error {
+	if n.leaser == nil {
+		return fmt.Errorf("%w with the algorithm %s: start all peers with relay", fault.ErrNoTickets, n.cfg.Algorithm)
+	}
+	for _, v := range n.cfg.Setup.Voters {
+		if p := n.peers[v]; p != nil && (p.noTickets || p.forgets) {
+			return fmt.Errorf("%w while voter %s runs an earlier version of Conch: update it first", fault.ErrNoTickets, v)
+		}
+	}
+	return nil
+}
+
+// Ticket implements locker.PeerHold.
+func (h *Hold) Ticket(ctx context.Context, renewed func()) (algo.Ticket, error) {
+	c, err := h.issue(renewed)
+	if err != nil {
+		return algo.Ticket{}, err
+	}
+	select {
+	case <-c.issued:
+		return c.ticket, nil
+	case <-h.Context().Done():
+		return algo.Ticket{}, h.Err()
+	case <-ctx.Done():
+		return algo.Ticket{}, context.Cause(ctx)
+	}
+}
+
+// issue asks the process for a ticket, unless the hold is carried already.
+func (h *Hold) issue(renewed func()) (*carried, error) {
+	n := h.node
+	n.mu.Lock()
+	defer n.unlock()
+	n.endExpired()
+	if err := h.Cause(); err != nil || h.carried != nil {
+		return h.carried, err
+	}
+	if err := n.movable(); err != nil {
+		return nil, err
+	}
+	var key [8]byte
+	_, _ = rand.Read(key[:]) // It never fails.
+	h.carried = &carried{issued: make(chan struct{}), over: make(chan struct{}), renewed: renewed}
+	n.step(algo.Input{Kind: algo.Issue, Lock: h.name, Token: h.token, Ticket: &algo.Ticket{Key: binary.BigEndian.Uint64(key[:])}}, trace.Event{})
+	if h.carried == nil {
+		return nil, errNotYet
+	}
+	if h.inside() {
+		n.record(trace.Event{Kind: trace.Ticket, Lock: h.name, Token: h.token})
+	}
+	return h.carried, nil
+}
+
+// issued passes on the ticket that a majority knows.
+func (n *Node) issued(o *algo.Output) {
+	c := n.holder(o, "issues a ticket for").carried
+	c.ticket = *o.Ticket
+	close(c.issued)
+}
+
+// rejected passes on that an Issue or a Resume has failed.
+func (n *Node) rejected(o *algo.Output) {
+	if o.Ticket.Move > 0 {
+		n.refuseTicket(o)
+	} else if h := n.insider(o.Lock, o.Token); h != nil {
+		h.carried = nil
+	}
+}
+
+// Abandon implements locker.PeerHold.
+func (h *Hold) Abandon(reason string) {
+	n := h.node
+	n.mu.Lock()
+	defer n.unlock()
+	n.endExpired()
+	switch {
+	case n.failure != nil || !h.inside():
+	case h.carried != nil:
+		n.letGo(h, fault.ErrLetGo, reason)
+	default:
+		n.leave(h, context.Canceled, trace.Event{Kind: trace.Exit})
+	}
+}
+
+// evict ends a hold that its holder has not released. A carried one is let go, for the
+// reason in e.
+func (n *Node) evict(h *Hold, cause error, e trace.Event) {
+	if h.carried != nil {
+		n.letGo(h, cause, e.Reason)
+	} else {
+		n.leave(h, cause, e)
+	}
+}
+
+// letGo stops renewing a carried hold.
+func (n *Node) letGo(h *Hold, cause error, reason string) {
+	n.step(algo.Input{Kind: algo.LetGo, Lock: h.name, Token: h.token}, trace.Event{})
+	if h.inside() { // Otherwise the process has just lost it.
+		n.drop(h, cause, reason)
+		n.settle()
+	}
+}
+
+// ReportLost implements locker.PeerHold.
+func (h *Hold) ReportLost() {
+	n := h.node
+	n.mu.Lock()
+	defer n.unlock()
+	n.endExpired()
+	h.End(errLostByProgram)
+	if c := h.carried; c != nil && c.letGo && !n.ended {
+		c.letGo = false
+		n.record(trace.Event{Kind: trace.Lost, Lock: h.name, Token: h.token, Took: n.at.Sub(h.since), Reason: errLostByProgram.Error()})
+	}
+}

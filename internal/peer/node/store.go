@@ -1,0 +1,165 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/view"
+)
+
+// disk is a Memory that knows how much room is left for it.
+type disk interface {
+	// Free returns that room in bytes. It reports false if it cannot tell.
+	Free() (uint64, bool)
+}
+
+const (
+	// lowDisk is the room below which a disk is nearly full. The state file grows by up to
+	// 16 MiB at a time.
+	lowDisk = 32 << 20
+	// nearlyFull is the percentage of its limit from which a store is nearly full.
+	nearlyFull = 80
+	// storeCheck is how often the store and its disk are looked at.
+	storeCheck = 2 * time.Second
+)
+
+// trouble is the worst thing that is wrong with a store. The log tells when it changes.
+type trouble uint8
+
+const (
+	noTrouble trouble = iota
+	storeVolatile
+	storeFilling
+	diskFilling
+	storeBlank
+	diskFailing
+)
+
+// Store describes the memos that this peer keeps. It is zero if it keeps none.
+func (n *Node) Store() view.Store {
+	n.mu.Lock()
+	defer n.unlock()
+	s, _ := n.storeStatus()
+	return s
+}
+
+// storeStatus is Store with n.mu held.
+func (n *Node) storeStatus() (s view.Store, worst trouble) {
+	if n.leaser == nil {
+		return s, noTrouble
+	}
+	stock := n.leaser.Stock()
+	s = view.Store{Used: int64(stock.Used), Limit: int64(stock.Limit), Blank: stock.Blank, Failing: stock.Failing, DiskLow: n.memos.diskLow}
+	switch missing := n.awaitedVoter(stock); {
+	case s.Failing:
+		worst, s.Warning = diskFailing, fmt.Sprintf("it cannot store notes and job records: %.130s", withoutPath(n.memos.failure))
+	case n.cfg.Doubt != nil:
+		worst, s.Warning = storeBlank, "notes and jobs do not work, because former voters may have records that it lacks: start those again, or stop it and remove its state.db to accept the loss"
+	case stock.Damaged:
+		worst, s.Warning = storeBlank, "some notes or job records were damaged on its disk, and it has yet to fetch them: keep all other voters running, and check the disk"
+	case missing != "":
+		worst, s.Warning = storeBlank, fmt.Sprintf("its store is empty, so notes and jobs wait for voter %s: start it, with a new directory if its own is lost", missing)
+	case s.DiskLow:
+		worst, s.Warning = diskFilling, fmt.Sprintf("its disk has less than %d MiB left; when it is full, notes and jobs fail", lowDisk>>20)
+	case s.Limit > 0 && s.Used*100 >= s.Limit*nearlyFull:
+		worst, s.Warning = storeFilling, fillingWarning(stock)
+	case s.Used > 0 && n.cfg.Volatile:
+		worst, s.Warning = storeVolatile, "it has no state directory, so it keeps notes and job records only in memory, and a job may run again after a restart: start it with --dir"
+	}
+	return s, worst
+}
+
+// fillingWarning is the warning of a store that is nearly full, or full.
+func fillingWarning(stock algo.Stock) string {
+	used, limit := int64(stock.Used), int64(stock.Limit)
+	return fmt.Sprintf("notes and job records take %d%% of its store, and new ones fail at 100%%: remove old ones with conch prune%s%q",
+		(used*100+limit/2)/limit, heaviestMark, stock.Heaviest)
+}
+
+// heaviestMark precedes the only part of a warning that comes from the names of locks. Peers pass
+// warnings on as text, so it never changes.
+const heaviestMark = "; the prefix that takes the most room is "
+
+// WithoutNames returns the warning of a store, of any peer, for a reader who may not see all locks.
+func WithoutNames(warning string) string {
+	warning, _, _ = strings.Cut(warning, heaviestMark)
+	return warning
+}
+
+// isJob reports whether the text of a memo has the record of a job. Only such memos may use the reserve
+// of a full store.
+func isJob(text string) bool {
+	m, err := memo.Decode([]byte(text))
+	return err == nil && m.IsJob()
+}
+
+// volatile reports whether this peer is a voter that keeps its memos only in memory.
+func (n *Node) volatile() bool { return n.cfg.Volatile && n.Store().Limit > 0 }
+
+// awaitedVoter returns a voter that is down while this one, which is blank, asks the others
+// for their memos. It returns "" if there is none.
+func (n *Node) awaitedVoter(stock algo.Stock) algo.PeerName {
+	if !stock.Blank || n.abstains() {
+		return ""
+	}
+	for _, v := range n.cfg.Setup.Voters {
+		if p := n.peers[v]; p != nil && !p.up {
+			return v
+		}
+	}
+	return ""
+}
+
+// withoutPath leaves out the name of the file, which is of no use on other machines.
+func withoutPath(err error) error {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return failed.Err
+	}
+	return err
+}
+
+// watchStore looks at the store and its disk until the node ends. A disk may hang, so this is
+// not left to the goroutine that renews leases.
+func (n *Node) watchStore() {
+	t := time.NewTicker(storeCheck)
+	defer t.Stop()
+	for {
+		low := false
+		if d, ok := n.cfg.Memory.(disk); ok {
+			free, known := d.Free()
+			low = known && free < lowDisk
+		}
+		n.mu.Lock()
+		n.memos.diskLow = low
+		n.reportStore()
+		n.unlock()
+		select {
+		case <-t.C:
+		case <-n.done:
+			return
+		}
+	}
+}
+
+// reportStore tells the log and those who watch when the trouble with the store has changed.
+// n.mu is held.
+func (n *Node) reportStore() {
+	s, now := n.storeStatus()
+	switch {
+	case now == n.memos.trouble || n.ended:
+		return
+	case now == noTrouble:
+		n.cfg.Logger.Info("the store of this voter is in order again")
+	case now == diskFailing:
+		n.cfg.Logger.Warn("what locks remember cannot be stored here", "error", n.memos.failure)
+	default:
+		n.cfg.Logger.Warn("this voter: " + s.Warning)
+	}
+	n.memos.trouble = now
+	n.notify("")
+}

@@ -1,0 +1,196 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/view"
+)
+
+// Kind is the kind of an Edit.
+type Kind uint8
+
+// The kinds have these numbers on the wire.
+const (
+	ReadNote Kind = iota + 1
+	SetNote
+	Forget
+	Pause
+	Resume
+)
+
+// Edit reads or changes what one lock remembers.
+type Edit struct {
+	Kind  Kind
+	Lock  string
+	Token algo.Token // It names the hold within which the edit is made, unless it is 0.
+	Note  []byte     // SetNote removes the note if this is empty.
+	Key   string     // Forget forgets all runs if this is empty.
+
+	Length     time.Duration // of a pause; 0 if it has no end
+	By, Reason string        // of a pause; Cluster.Edit takes them from the author
+}
+
+// Result is the answer to an Edit.
+type Result struct {
+	Note  []byte // ReadNote
+	Found bool   // There was something to forget, a job to pause, or a pause to end.
+}
+
+// Check normalizes an edit, and returns what is wrong with it, or nil.
+func (e *Edit) Check() (err error) {
+	if e.Lock, err = algo.LockName(e.Lock); err != nil {
+		return err
+	}
+	if e.Kind < ReadNote || e.Kind > Resume {
+		return fmt.Errorf("there is no edit of kind %d", e.Kind)
+	}
+	if e.Key != "" {
+		if e.Key, err = memo.Key(e.Key); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(memo.CheckNote(e.Note), memo.CheckPause(e.Length))
+}
+
+// Edit makes a checked edit. With a token, the peer that has this hold makes it. Otherwise a change
+// takes the lock, and reading asks the voters.
+func (c *Cluster) Edit(ctx context.Context, e Edit, by audit.Author) (r Result, err error) {
+	if e.Kind != ReadNote {
+		c.record(e.String(), by, audit.Access{Lock: e.Lock, Token: uint64(e.Token), Key: e.Key})
+	}
+	if e.Kind == Pause {
+		e.By, e.Reason = by.By, by.Reason
+	}
+	switch {
+	case e.Token != 0:
+		r, err = c.atHolder(ctx, e)
+		if errors.Is(err, fault.ErrNoteUncertain) && e.Kind == ReadNote { // A sharer cannot tell, but nobody writes beside it.
+			return c.readNote(ctx, e.Lock)
+		}
+		return r, err
+	case e.Kind == ReadNote:
+		return c.readNote(ctx, e.Lock)
+	}
+	h, err := c.acquire(ctx, e.Lock, e.String(), by)
+	if err != nil {
+		return Result{}, err
+	}
+	defer func() { _ = h.Release() }() // A change that was confirmed stays, even if the hold is lost by now.
+	return e.within(ctx, h)
+}
+
+// String names an edit for people.
+func (e Edit) String() string {
+	switch {
+	case e.Kind == Forget:
+		return "forget"
+	case e.Kind == Pause:
+		return "pause"
+	case e.Kind == Resume:
+		return "resume"
+	case e.Kind == ReadNote:
+		return "note get"
+	case len(e.Note) == 0:
+		return "note rm"
+	}
+	return "note set"
+}
+
+func (c *Cluster) readNote(ctx context.Context, lock string) (Result, error) {
+	text, _, err := c.read(ctx, lock)
+	if err != nil {
+		return Result{}, err
+	}
+	m, err := memo.Decode([]byte(text))
+	if err != nil {
+		return Result{}, err
+	}
+	return Result{Note: m.Note()}, nil
+}
+
+// acquire takes a lock in order to change its memo.
+func (c *Cluster) acquire(ctx context.Context, lock, what string, by audit.Author) (locker.Hold, error) {
+	label := what + " by " + by.By
+	if algo.CheckText("label", label) != nil { // It is too long.
+		label = what
+	}
+	h, err := c.Locks.Acquire(ctx, lock, locker.Request{Label: label})
+	if err != nil && ctx.Err() != nil && !errors.Is(err, fault.ErrNotAcquired) && !errors.Is(err, fault.ErrClosed) {
+		err = fmt.Errorf("%w: %w", fault.ErrNotAcquired, err)
+	}
+	return h, err
+}
+
+// A view may lag behind a hold that has just begun or moved. So its peer is looked for a few times.
+const (
+	looks     = 4
+	lookPause = 100 * time.Millisecond
+)
+
+// atHolder has an edit made by the peer at which its hold is.
+func (c *Cluster) atHolder(ctx context.Context, e Edit) (Result, error) {
+	for look := 1; ; look++ {
+		v, err := c.Look(ctx, e.Lock)
+		if err != nil {
+			return Result{}, err
+		}
+		l := v.Lock(e.Lock)
+		holders := slices.Clip(l.Sharers)
+		if l.Holder != nil {
+			holders = append(holders, *l.Holder)
+		}
+		switch i := slices.IndexFunc(holders, func(h view.Holder) bool { return algo.Token(h.Token) == e.Token }); {
+		case i >= 0 && !holders[i].Silent:
+			return c.store(algo.PeerName(holders[i].Peer)).Edit(ctx, e)
+		case i >= 0 || l.Lent != nil || v.Incomplete != "":
+			return Result{}, fault.ErrSilent
+		case look == looks:
+			return Result{}, fault.Errorf(fault.ErrNotHeld, "nobody holds it with token %d", e.Token)
+		}
+		select {
+		case <-time.After(lookPause):
+		case <-ctx.Done():
+			return Result{}, context.Cause(ctx)
+		}
+	}
+}
+
+// within makes an edit as the holder of its lock.
+func (e Edit) within(ctx context.Context, h locker.Hold) (r Result, err error) {
+	if e.Kind == ReadNote {
+		m, err := h.Recall(ctx)
+		if err != nil {
+			return Result{}, err
+		}
+		return Result{Note: m.Note()}, nil
+	}
+	// A removal is written even if there seems to be nothing to remove: a write that has failed may
+	// be on one voter's disk, and would otherwise turn up later.
+	err = h.Remember(ctx, func(m *memo.Memo) error {
+		switch {
+		case e.Kind == SetNote:
+			return m.SetNote(e.Note, h.Token())
+		case e.Kind == Pause:
+			r.Found = m.IsJob()
+			m.Pause(m.ClusterTime(time.Now()), e.Length, e.By, e.Reason)
+		case e.Kind == Resume:
+			r.Found = m.Resume(m.ClusterTime(time.Now()))
+		case e.Key == "":
+			r.Found = m.ForgetAll()
+		default:
+			r.Found = m.Forget(e.Key)
+		}
+		return nil
+	})
+	return r, err
+}

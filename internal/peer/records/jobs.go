@@ -1,0 +1,212 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/text/lockname"
+	"github.com/conchlock/conch/view"
+)
+
+// maxJobs bounds the jobs of one answer. A job takes up to 2.5 KB, and gRPC's clients accept 4 MiB.
+const maxJobs = 1600
+
+// AllJobs lists the jobs whose locks' names begin with a prefix.
+func AllJobs(ctx context.Context, from Source, prefix string) (view.Jobs, error) {
+	all, next, err := from.Jobs(ctx, prefix, "")
+	for next != "" && err == nil {
+		var more view.Jobs
+		more, next, err = from.Jobs(ctx, prefix, next)
+		all.Jobs = append(all.Jobs, more.Jobs...)
+		if all.Incomplete == "" || more.Stale {
+			all.Incomplete, all.Stale, all.Silent = more.Incomplete, more.Stale, more.Silent
+		}
+	}
+	if err != nil {
+		return view.Jobs{}, err
+	}
+	return all, nil
+}
+
+// Prefix returns the beginning of names as they are spelled, or what is wrong with it.
+func Prefix(typed string) (string, error) {
+	prefix := lockname.Normal(typed + "|") // White space may end a prefix, though no name.
+	prefix = prefix[:len(prefix)-1]
+	return prefix, algo.CheckText("the prefix", prefix)
+}
+
+// Jobs lists the first jobs after a lock, among those with a prefix. If next is not empty, there
+// may be more after that lock.
+func (c *Cluster) Jobs(ctx context.Context, prefix, after string) (list view.Jobs, next string, err error) {
+	return c.VisibleJobs(ctx, prefix, after, func(string) bool { return true })
+}
+
+// VisibleJobs is Jobs for a caller that may not see all locks. The result names no other ones.
+func (c *Cluster) VisibleJobs(ctx context.Context, prefix, after string, visible func(lock string) bool) (_ view.Jobs, next string, err error) {
+	if prefix, err = Prefix(prefix); err != nil {
+		return view.Jobs{}, "", err
+	}
+	l := listing{Cluster: c, list: view.Jobs{Peer: string(c.Self), At: time.Now().Add(-c.Node.ClockAhead()), Jobs: []view.Job{}}, open: make(map[string]openRun)}
+	s := c.scan(algo.Query{Prefix: prefix, After: after})
+	for !s.done && next == "" {
+		memos, err := s.next(ctx)
+		if err != nil {
+			return view.Jobs{}, "", err
+		}
+		for _, m := range memos {
+			if len(l.list.Jobs) == maxJobs {
+				next = l.list.Jobs[maxJobs-1].Name
+				break
+			}
+			if visible(m.Lock) {
+				l.add(m)
+			}
+		}
+	}
+	if err := l.findEnded(ctx, algo.Query{Prefix: prefix, After: after}); err != nil {
+		return view.Jobs{}, "", err
+	}
+	if l.list.Silent = s.silentVoters(); s.doubt != nil {
+		l.list.Incomplete, l.list.Stale = s.doubt.Error(), true
+	}
+	return l.list, next, nil
+}
+
+// listing is a list of jobs in the making.
+type listing struct {
+	*Cluster
+	list view.Jobs
+	open map[string]openRun // by lock
+	text []byte             // It is used for one memo after the other.
+}
+
+func (l *listing) summarize(kept algo.LockMemo) (memo.Summary, error) {
+	l.text = append(l.text[:0], kept.Text...)
+	return memo.Summarize(l.text)
+}
+
+// openRun is a run that has begun and has no result. It runs if its hold lasts.
+type openRun struct {
+	index int // in the list
+	token algo.Token
+}
+
+// add adds a job if the memo has one. It takes a run without a result for one that goes on.
+func (l *listing) add(kept algo.LockMemo) {
+	m, err := l.summarize(kept)
+	switch {
+	case err != nil:
+		l.list.Incomplete = fmt.Sprintf("lock %q: %v", kept.Lock, err)
+	case m.IsJob(l.list.At):
+		if token := m.BegunBy(); token != 0 {
+			l.open[kept.Lock] = openRun{len(l.list.Jobs), token}
+		}
+		l.list.Jobs = append(l.list.Jobs, m.Job(kept.Lock, m.BegunBy(), l.list.At))
+	}
+}
+
+// findEnded corrects the jobs whose runs have ended without a result. A run that has ended with one
+// since its memo was read has no holder either, so the memos are read again after the holders.
+func (l *listing) findEnded(ctx context.Context, q algo.Query) error {
+	if len(l.open) == 0 {
+		return nil
+	}
+	if err := l.dropRunning(ctx); err != nil || len(l.open) == 0 {
+		return err
+	}
+	last := slices.Max(slices.Collect(maps.Keys(l.open)))
+	for s := l.scan(q); !s.done && s.query.After < last; {
+		memos, err := s.next(ctx)
+		if err != nil {
+			return err
+		}
+		for _, kept := range memos {
+			l.correct(kept)
+		}
+	}
+	return nil
+}
+
+// dropRunning removes the runs that may still go on from l.open.
+func (l *listing) dropRunning(ctx context.Context) error {
+	v, err := l.Look(ctx, "")
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(l.open, func(lock string, _ openRun) bool { return l.running(&v, lock) })
+	if v.More == 0 && len(v.Silent) == 0 {
+		return nil
+	}
+	// A view of all locks lists a limited number of them, and does not count those that it omits
+	// for silent peers. So the remaining locks are looked up one by one.
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	for locks := range slices.Chunk(slices.Sorted(maps.Keys(l.open)), lookupBatch) {
+		views, errs := make([]view.View, len(locks)), make([]error, len(locks))
+		var all sync.WaitGroup
+		for i, lock := range locks {
+			if errs[i] = ctx.Err(); errs[i] == nil {
+				all.Go(func() { views[i], errs[i] = l.Look(ctx, lock) })
+			}
+		}
+		all.Wait()
+		for i, lock := range locks {
+			if errs[i] != nil {
+				l.list.Incomplete = cmp.Or(l.list.Incomplete, fmt.Sprintf("cannot tell whether the job %q is still running: %v", lock, errs[i]))
+			}
+			if errs[i] != nil || l.running(&views[i], lock) {
+				delete(l.open, lock)
+			}
+		}
+	}
+	return nil
+}
+
+// running reports whether, according to a view, the open run of a lock may still go on.
+func (l *listing) running(v *view.View, lock string) bool {
+	r := l.open[lock]
+	seen := v.Lock(lock)
+	return seen.Holder == nil && v.Incomplete != "" || mayGoOn(seen, r.token, l.list.Jobs[r.index].Running)
+}
+
+const (
+	// lookupBatch is how many single locks are looked up at once.
+	lookupBatch = 128
+	// lookupTime bounds all these lookups, so that a scrape of the metrics does not time out.
+	lookupTime = 2 * time.Second
+)
+
+// viewLag is by how much a view of the holders may lag behind the memos.
+const viewLag = time.Second
+
+// mayGoOn reports whether the hold of a run may still last.
+func mayGoOn(l view.Lock, token algo.Token, run *view.Run) bool {
+	if l.Holder == nil {
+		return l.Lent != nil || run.Took < viewLag
+	}
+	return algo.Token(l.Holder.Token) <= token // Of several holders, it is the first.
+}
+
+// correct sums a job up again, now that the hold of its open run is known to be over.
+func (l *listing) correct(kept algo.LockMemo) {
+	r, open := l.open[kept.Lock]
+	if !open {
+		return
+	}
+	m, err := l.summarize(kept)
+	if err != nil {
+		return
+	}
+	holder := m.BegunBy() // Another run may have begun.
+	if holder == r.token {
+		holder = 0
+	}
+	l.list.Jobs[r.index] = m.Job(kept.Lock, holder, l.list.At)
+}

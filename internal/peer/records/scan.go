@@ -1,0 +1,227 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/view"
+)
+
+// pageTime is how long a voter may take for a page.
+const pageTime = 3 * time.Second
+
+// pageTries is how often a page is read at most.
+const pageTries = 3
+
+var errSlow = fmt.Errorf("no answer within %s", pageTime)
+
+// scan reads the newest memos of the voters, a page at a time, in the order of their locks.
+//
+// It counts no quorum itself: the algorithm decides whether the answers include every confirmed memo.
+type scan struct {
+	*Cluster
+	voters  []algo.PeerName
+	version uint64 // It is that of the voters.
+	query   algo.Query
+	done    bool
+	silent  map[algo.PeerName]view.Silent // These voters are not asked again.
+	doubt   error                         // It says why a confirmed memo may be missing, or is nil.
+	highest algo.Token
+	copies  map[string][]algo.PeerName // It names, for the locks of the last page, the voters that have the newest memo.
+}
+
+func (c *Cluster) scan(q algo.Query) *scan {
+	s := &scan{Cluster: c, query: q}
+	s.findVoters()
+	return s
+}
+
+// findVoters looks up who votes now, and which of them are down.
+func (s *scan) findVoters() {
+	s.voters, s.version = s.Node.Voters()
+	s.silent = make(map[algo.PeerName]view.Silent)
+	for _, p := range s.Node.Standing().Peers {
+		if !p.Up && slices.Contains(s.voters, p.Name) {
+			s.silent[p.Name] = view.Silent{Peer: string(p.Name), Reason: p.Reason, Since: p.Since}
+		}
+	}
+}
+
+// answer is what a voter has said about one page.
+type answer struct {
+	algo.Page
+	voter algo.PeerName
+	err   error
+}
+
+// next returns the next memos, without those that were removed. There may be none although the
+// scan is not done.
+//
+// Voters erase an empty memo a TTL after all of them have it (rule 51 of relay). So if a page takes that
+// long, a text that only some have listed may have been removed before, and the page is read again.
+func (s *scan) next(ctx context.Context) ([]algo.LockMemo, error) {
+	for tries, q := 1, s.query; ; tries++ {
+		began, doubt := s.Clock(), s.doubt
+		list, err := s.page(ctx)
+		if _, version := s.Node.Voters(); version != s.version && err == nil { // Former voters have dropped their memos.
+			s.findVoters()
+			s.query, s.doubt = q, doubt
+			continue
+		}
+		disputed := slices.ContainsFunc(list, func(m algo.LockMemo) bool { return len(s.copies[m.Lock]) < len(s.voters)-len(s.silent) })
+		if !disputed || s.Clock().Sub(began) < s.Node.TTL() {
+			return list, err
+		}
+		if tries >= pageTries {
+			s.doubt = fault.Errorf(fault.ErrIncomplete, "the voters have different records, and take longer than a TTL to answer")
+			return list, nil
+		}
+		s.query = q
+	}
+}
+
+// page is one try of next.
+func (s *scan) page(ctx context.Context) ([]algo.LockMemo, error) {
+	own, err := s.Node.List(s.query) // It fails if this peer is closed, or its locks have no memos.
+	if err != nil {
+		return nil, err
+	}
+	answers := s.askOthers(ctx)
+	newest := make(map[string]algo.Memo, len(own.List))
+	add := func(list []algo.LockMemo) {
+		for _, m := range list {
+			if m.Number > newest[m.Lock].Number {
+				newest[m.Lock] = m.Memo
+			}
+		}
+	}
+	add(own.List)
+	isNews := func(m algo.LockMemo) bool { return m.Number > newest[m.Lock].Number }
+	for i := range answers { // Voters mostly agree, so few have to send their texts.
+		if a := &answers[i]; a.err == nil && slices.ContainsFunc(a.List, isNews) {
+			*a = s.ask(ctx, a.voter, false)
+			add(a.List)
+		}
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if slices.Contains(s.voters, s.Self) {
+		answers = append(answers, answer{Page: own, voter: s.Self})
+	}
+	s.advance(answers)
+	s.copies = make(map[string][]algo.PeerName, len(newest))
+	for _, a := range answers {
+		for _, m := range a.List {
+			if m.Number == newest[m.Lock].Number {
+				s.copies[m.Lock] = append(s.copies[m.Lock], a.voter)
+			}
+		}
+	}
+	var list []algo.LockMemo
+	for _, lock := range slices.Sorted(maps.Keys(newest)) {
+		if m := newest[lock]; m.Text != "" && (s.done || lock <= s.query.After) {
+			list = append(list, algo.LockMemo{Lock: lock, Memo: m})
+		}
+	}
+	return list, nil
+}
+
+// askOthers asks the other voters for the numbers of their next memos.
+func (s *scan) askOthers(ctx context.Context) []answer {
+	voters := slices.DeleteFunc(slices.Clone(s.voters), func(v algo.PeerName) bool {
+		_, silent := s.silent[v]
+		return silent || v == s.Self
+	})
+	answers := make([]answer, len(voters))
+	var all sync.WaitGroup
+	for i, v := range voters {
+		all.Go(func() { answers[i] = s.ask(ctx, v, true) })
+	}
+	all.Wait()
+	return answers
+}
+
+func (s *scan) ask(ctx context.Context, voter algo.PeerName, bare bool) answer {
+	ctx, cancel := context.WithTimeoutCause(ctx, pageTime, errSlow)
+	defer cancel()
+	q := s.query
+	q.Bare = bare
+	page, err := s.Remote(voter).List(ctx, q)
+	switch {
+	case err != nil:
+		return answer{voter: voter, err: cmp.Or(context.Cause(ctx), err)}
+	case page.More && (len(page.List) == 0 || page.List[len(page.List)-1].Lock <= q.After):
+		return answer{voter: voter, err: errors.New("its list of memos does not advance")}
+	}
+	return answer{Page: page, voter: voter}
+}
+
+// advance moves the scan to the end of the shortest page, up to which all answers are whole, and
+// judges whether these are enough.
+func (s *scan) advance(answers []answer) {
+	var ends []string
+	pages := make(map[algo.PeerName]algo.Page, len(answers))
+	for _, a := range answers {
+		if a.err != nil {
+			s.silent[a.voter] = view.Silent{Peer: string(a.voter), Reason: a.err.Error(), Since: time.Now()}
+			continue
+		}
+		pages[a.voter] = a.Page
+		if s.highest = max(s.highest, a.Highest); a.More {
+			ends = append(ends, a.List[len(a.List)-1].Lock)
+		}
+	}
+	if s.done = len(ends) == 0; !s.done {
+		s.query.After = slices.Min(ends)
+	}
+	if !s.Node.Covers(pages) {
+		s.doubt = s.tooFew(pages)
+	}
+}
+
+// tooFew says which voters cannot tell their memos.
+func (s *scan) tooFew(pages map[algo.PeerName]algo.Page) error {
+	var reasons []string
+	for _, v := range s.silentVoters() {
+		reasons = append(reasons, v.Peer+": "+v.Reason)
+	}
+	for _, v := range s.voters {
+		if pages[v].Blank {
+			reasons = append(reasons, string(v)+": it may not have all records yet")
+		}
+	}
+	if len(reasons) == 0 { // Earlier releases do not say that they are blank if they have no vote.
+		reasons = []string{"some voters have lost their state directories: see conch voters"}
+	}
+	return fault.Errorf(fault.ErrIncomplete, "%v (%s)", fault.ErrIncomplete, strings.Join(reasons, "; "))
+}
+
+// silentVoters lists the voters that have not answered, sorted by name. It is never nil.
+func (s *scan) silentVoters() []view.Silent {
+	list := []view.Silent{}
+	for _, v := range slices.Sorted(maps.Keys(s.silent)) {
+		list = append(list, s.silent[v])
+	}
+	return list
+}
+
+// read returns the text of a lock's memo. It is no older than the last one that was confirmed. It
+// reports whether there is a text that a majority has.
+func (c *Cluster) read(ctx context.Context, lock string) (text string, confirmed bool, err error) {
+	s := c.scan(algo.Query{Prefix: lock, Exact: true})
+	list, err := s.next(ctx)
+	if err = cmp.Or(err, s.doubt); err != nil || len(list) == 0 {
+		return "", false, err
+	}
+	return list[0].Text, c.Node.Confirms(s.copies[lock]), nil
+}

@@ -1,0 +1,134 @@
+package transport
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+	"unicode"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/peer/board"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/transport/wire"
+)
+
+// maxReport bounds a report, in bytes: it has to fit into a message, with all names as
+// long as they may be.
+const maxReport = maxFrame - 4096
+
+// encodeReport leaves out the locks for which there is no room.
+func encodeReport(r *board.Report) *wire.Report {
+	to := &wire.Report{More: uint32(r.More), Warning: r.Warning}
+	for _, g := range r.Guests {
+		to.Guests = append(to.Guests, &wire.Guest{Name: string(g.Name), Incarnation: uint64(g.Incarnation), Up: g.Up, Reason: g.Reason, ForNs: int64(time.Since(g.Since))})
+	}
+	room := maxReport - proto.Size(to)
+	for i := range r.Locks {
+		s := encodeLock(&r.Locks[i])
+		if room -= proto.Size(s) + sightHead; room < 0 {
+			to.More += uint32(len(r.Locks) - i)
+			break
+		}
+		to.Locks = append(to.Locks, s)
+	}
+	return to
+}
+
+// sightHead is what comes before a lock in a report, at most: a tag and a length.
+const sightHead = 6
+
+func encodeLock(s *node.LockState) *wire.LockState {
+	to := &wire.LockState{Lock: s.Name, More: uint32(s.More), Stamp: uint64(s.Stamp), LentTo: string(s.LentTo), LentNs: int64(s.LentFor), MemoNumber: uint64(s.Memo.Number), Memo: []byte(s.Memo.Text)}
+	to.Held = encodeHeld(s.Hold)
+	for i := range s.Sharers {
+		to.Sharers = append(to.Sharers, encodeHeld(&s.Sharers[i]))
+	}
+	for _, w := range s.Waiters {
+		to.Waiting = append(to.Waiting, &wire.Waiting{About: encodeAbout(w.About), ForNs: int64(w.For)})
+	}
+	for _, name := range s.WaitsFor {
+		to.WaitsFor = append(to.WaitsFor, string(name))
+	}
+	return to
+}
+
+func encodeHeld(h *node.HoldState) *wire.Held {
+	if h == nil {
+		return nil
+	}
+	return &wire.Held{About: encodeAbout(h.About), Token: uint64(h.Token), ForNs: int64(h.For), LeaseNs: int64(h.Lease), Ended: h.Ended}
+}
+
+func encodeAbout(a node.About) *wire.About {
+	return &wire.About{Label: a.Label, Trace: a.Trace, Leads: a.Leads, Id: a.ID, Share: encodeShare(a.Share)}
+}
+
+// decodeReport takes what another peer says as it is, but for what could not be shown.
+func decodeReport(r *wire.Report) board.Report {
+	to := board.Report{More: int(r.GetMore()), Warning: printable(r.GetWarning())}
+	for _, g := range r.GetGuests() {
+		to.Guests = append(to.Guests, node.PeerStatus{
+			Name: algo.PeerName(g.GetName()), Incarnation: algo.Incarnation(g.GetIncarnation()), Up: g.GetUp(),
+			Reason: cmp.Or(printable(g.GetReason()), "a voter has no link to it"), Since: time.Now().Add(-time.Duration(g.GetForNs())),
+		})
+	}
+	for _, s := range r.GetLocks() {
+		if algo.CheckLock(s.GetLock()) == nil {
+			to.Locks = append(to.Locks, decodeLock(s))
+		}
+	}
+	return to
+}
+
+func decodeLock(s *wire.LockState) node.LockState {
+	to := node.LockState{
+		Name: s.GetLock(), More: int(s.GetMore()), Stamp: algo.Time(s.GetStamp()),
+		LentTo: algo.PeerName(printable(s.GetLentTo())), LentFor: time.Duration(s.GetLentNs()),
+		Memo: algo.Memo{Number: algo.Token(s.GetMemoNumber()), Text: string(s.GetMemo())},
+	}
+	to.Hold = decodeHeld(s.GetHeld())
+	for _, h := range s.GetSharers() {
+		to.Sharers = append(to.Sharers, *decodeHeld(h))
+	}
+	for _, w := range s.GetWaiting() {
+		to.Waiters = append(to.Waiters, node.WaiterState{About: decodeAbout(w.GetAbout()), For: time.Duration(w.GetForNs())})
+	}
+	for _, name := range s.GetWaitsFor() {
+		to.WaitsFor = append(to.WaitsFor, algo.PeerName(printable(name)))
+	}
+	return to
+}
+
+func decodeHeld(h *wire.Held) *node.HoldState {
+	if h == nil {
+		return nil
+	}
+	return &node.HoldState{
+		About: decodeAbout(h.GetAbout()), Token: algo.Token(h.GetToken()),
+		For: time.Duration(h.GetForNs()), Lease: time.Duration(h.GetLeaseNs()), Ended: printable(h.GetEnded()),
+	}
+}
+
+func decodeAbout(a *wire.About) node.About {
+	share := algo.Share{Take: a.GetShare().GetTake(), Of: a.GetShare().GetOf()}
+	return node.About{Share: share, Label: printable(a.GetLabel()), Trace: printable(a.GetTrace()), Leads: a.GetLeads(), ID: a.GetId()}
+}
+
+// printable returns a text if it may be shown to people, and says so if it may not.
+func printable(text string) string {
+	for _, r := range text {
+		if !unicode.IsPrint(r) {
+			return fmt.Sprintf("%.200q", text)
+		}
+	}
+	return text
+}
+
+func encodeShare(s algo.Share) *wire.RelayShare {
+	if s == (algo.Share{}) {
+		return nil
+	}
+	return &wire.RelayShare{Take: s.Take, Of: s.Of}
+}

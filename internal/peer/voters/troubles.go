@@ -1,0 +1,132 @@
+package voters
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/peer/transport/link"
+	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
+	"github.com/conchlock/conch/view"
+)
+
+// This file finds what is wrong with a cluster that still grants locks.
+
+// mostNamed is how many links or clocks the warnings name.
+const mostNamed = 3
+
+// addTroubles completes the health of a peer that has a majority.
+func (s *Survey) addTroubles(h *view.Health) {
+	add := func(kind view.Trouble, warnings []string) {
+		if len(warnings) > 0 {
+			h.Troubles, h.Warnings = append(h.Troubles, kind), append(h.Warnings, warnings...)
+		}
+	}
+	if s.PinsKeys() {
+		if len(s.Voters()) < int(s.WantVoters) { // Survey.warnings says so, unless a spare is about to get the vote.
+			h.Troubles = append(h.Troubles, view.TooFewVoters)
+		}
+		h.Sites, h.CriticalSites = s.siteTolerance()
+		add(view.VotesInOneSite, s.siteWarnings(h))
+		add(view.BrokenLink, s.linkWarnings())
+	}
+	add(view.ClocksDiffer, s.clockWarnings())
+}
+
+// siteTolerance returns in how many sites the voters are that can vote, and the sites without which
+// they are no majority. It returns 0 if one of these voters names no site.
+func (s *Survey) siteTolerance() (sites int, critical []string) {
+	votes, all := make(map[string]int), 0
+	for _, m := range s.Members {
+		if m.Votes && s.state(m) == view.MemberUp {
+			votes[s.Peers[m.Name].Site]++
+			all++
+		}
+	}
+	if votes[""] > 0 {
+		return 0, nil
+	}
+	for _, site := range slices.Sorted(maps.Keys(votes)) {
+		if all-votes[site] < s.needed(s.Configuration) {
+			critical = append(critical, site)
+		}
+	}
+	return len(votes), critical
+}
+
+// siteWarnings warns if the cluster could survive the loss of any site, but does not. That takes
+// three sites. A voter that is down has a warning of its own.
+func (s *Survey) siteWarnings(h *view.Health) []string {
+	sites := make(map[string]bool)
+	var unnamed []string
+	for _, m := range s.Members {
+		switch p := s.Peers[m.Name]; {
+		case !p.Announced || m.NoVote && !m.Votes:
+		case p.Site != "":
+			sites[p.Site] = true
+		case m.Votes:
+			unnamed = append(unnamed, string(m.Name))
+		}
+	}
+	switch {
+	case len(sites) > 0 && len(unnamed) > 0:
+		return []string{fmt.Sprintf("cannot tell whether the cluster survives the loss of a site: the setting site is missing at %s", words.List(unnamed))}
+	case len(sites) < 3 || len(h.CriticalSites) == 0 || len(s.missing(s.Configuration)) > 0:
+		return nil
+	}
+	return []string{fmt.Sprintf("too many voters are in the site %s, so locks stop if that site fails; conch voters says how votes move", h.CriticalSites[0])}
+}
+
+// linkWarnings names the members that run but cannot reach each other. Two members without a vote
+// need no link.
+func (s *Survey) linkWarnings() (list []string) {
+	running, broken := s.running(), 0
+	for _, voter := range s.deciders(s.Configuration) {
+		for _, m := range s.Members {
+			if !running[voter.Name] || !running[m.Name] || m.Votes && m.Name < voter.Name {
+				continue
+			}
+			if linked, known := s.Linked(voter.Name, m.Name); linked || !known {
+				continue
+			}
+			if broken++; broken <= mostNamed {
+				list = append(list, fmt.Sprintf("%s and %s are running, but cannot reach each other: allow connections between %s and %s in both directions",
+					voter.Name, m.Name, voter.Addr, m.Addr))
+			}
+		}
+	}
+	if broken > mostNamed {
+		list = append(list, fmt.Sprintf("%d pairs of members cannot reach each other in all", broken))
+	}
+	return list
+}
+
+// clockWarnings names the members whose wall clocks are far from that of this peer.
+func (s *Survey) clockWarnings() []string {
+	var far []string
+	for _, m := range s.Members {
+		switch ahead := s.Peers[m.Name].ClockAhead; {
+		case ahead > link.ClockTolerance:
+			far = append(far, fmt.Sprintf("%s is %s ahead", m.Name, age.Format(ahead)))
+		case ahead < -link.ClockTolerance:
+			far = append(far, fmt.Sprintf("%s is %s behind", m.Name, age.Format(-ahead)))
+		}
+	}
+	if len(far) == 0 {
+		return nil
+	}
+	if len(far) > mostNamed {
+		far = append(far[:mostNamed], fmt.Sprintf("and %d more differ", len(far)-mostNamed))
+	}
+	return []string{fmt.Sprintf("the clocks differ, so jobs may run at the wrong time: compared with %s, %s. Synchronize them, for example with NTP",
+		s.Self, strings.Join(far, ", "))}
+}
+
+// Spare reports whether the cluster may give a member a vote by itself.
+func (s *Survey) Spare(name algo.PeerName) bool {
+	m, listed := s.Member(name)
+	return listed && s.PinsKeys() && !m.Votes && !m.NoVote
+}

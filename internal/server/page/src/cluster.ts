@@ -1,0 +1,131 @@
+// These types describe what internal/server/page/live sends. Views and jobs are those of Go package view.
+
+export interface Holder {
+  peer: string;
+  token: number;
+  label?: string;
+  since: string;
+  deadline?: string;
+  share?: string;
+  leads?: boolean;
+  ended?: string;
+  silent?: boolean;
+}
+
+export interface Waiter {
+  peer: string;
+  label?: string;
+  since: string;
+  share?: string;
+  leads?: boolean;
+}
+
+export interface Lock {
+  name: string;
+  holder?: Holder;
+  sharers?: Holder[];
+  waiters: Waiter[];
+  more: number;
+  lent?: { peer: string };
+}
+
+export interface View {
+  peer: string;
+  at: string;
+  locks: Lock[] | null;
+  more: number;
+  silent: { peer: string; reason: string }[] | null;
+  incomplete?: string;
+  blocked?: string;
+  warnings?: { peer: string; text: string }[];
+}
+
+export interface Run {
+  key: string;
+  by: string;
+  at: string;
+  took: number; // in nanoseconds
+}
+
+export interface Job {
+  name: string;
+  schedule?: string;
+  success?: Run;
+  failure?: Run & { exit_code?: number; error: string; count: number };
+  running?: Run;
+  failing: boolean;
+  due?: string;
+  overdue: boolean;
+  cron?: boolean;
+  next?: string;
+  missed?: number;
+  last_missed?: string;
+  state: JobState;
+  pause?: { overlong?: boolean };
+  attempts?: number;
+  attempts_used?: number;
+}
+
+export type JobState = "hung" | "failed" | "overdue" | "paused" | "running" | "ok";
+
+export interface Jobs {
+  jobs: Job[] | null;
+  warning?: string;
+  incomplete?: string;
+}
+
+export interface Health {
+  ready: boolean;
+  reason?: string;
+  majority: boolean;
+  warnings?: string[];
+  voters: { name: string; state: string; votes: boolean; reason?: string }[] | null; // null: an earlier release
+}
+
+export interface Member {
+  name: string;
+  voter: boolean;
+  spare?: boolean;
+  site?: string;
+  addr: string;
+  since?: string;
+}
+
+export interface Link extends Member {
+  up: boolean;
+  reason?: string;
+  unlinked?: boolean;
+  dead?: boolean;
+}
+
+export interface Status extends Member {
+  algorithm: string;
+  health: Health;
+  summary: string;
+  links: Link[];
+}
+
+export interface News {
+  source: number;
+  view?: View;
+  peer?: Status;
+  jobs?: Jobs;
+  gone?: string;
+  why?: Record<string, string>; // by the name of the lock
+  advice?: Record<string, string[]>; // by the name of the job
+}
+
+// holders lists all holders of a lock, whether they share it or not.
+export function holders(lock?: Lock): Holder[] {
+  return lock?.sharers ?? (lock?.holder ? [lock.holder] : []);
+}
+
+// isLead reports whether a lock decides who leads.
+export function isLead(lock: Lock): boolean {
+  return (lock.holder ?? lock.waiters[0])?.leads === true;
+}
+
+// peersOf lists the peers of holders or waiters, each once.
+export function peersOf(callers: { peer: string }[]): string[] {
+  return [...new Set(callers.map((c) => c.peer))];
+}

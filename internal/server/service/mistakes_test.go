@@ -1,0 +1,71 @@
+package service
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// mistakes let programs do what no rule allows or mistreat silent ones, and the tests that must notice.
+var mistakes = []struct{ what, tests, in, old, new string }{
+	{"a session is anybody's", "OthersSession", "../session/Table.lookup", "!s.client.Owner.Same(caller)", "!s.client.Owner.Same(caller) && s.ended"},
+	{"a session has no owner", "OthersSession", "locks.Open", "Owner: l.access.who(ctx), ", ""},
+	{"any lock can be taken", "RuleWords", "../session/Session.admit", "if !allowed {", "if false {"},
+	{"who waits gets in whatever the rules have become", "RulesChange", "../session/Session.settle", "!t.cfg.MayTake(s.client.Owner, r.Lock)", "false"},
+	{"a holder that asks again is refused", "RulesChange", "../session/Session.admit", "	if r := s.requests[want.ID]; r != nil {", "	if r := s.requests[want.ID]; r != nil && allowed {"},
+	{"any holder can be asked", "RuleWords", "views.Ask", "steer(ctx, rules.Ask,", "steer(ctx, rules.See,"},
+	{"any hold can be ended", "RuleWords", "views.End", "steer(ctx, rules.End,", "steer(ctx, rules.Ask,"},
+	{"a view has all locks", "SeenLocks", "access.show", "set.Allowed(who, rules.See, l.Name)", "(set.Allowed(who, rules.See, l.Name) || set != nil)"},
+	{"a status has all locks", "SeenLocks", "peers.Get", "!p.access.allows(who, rules.See, l.GetName())", "!p.access.allows(who, rules.See, l.GetName()) && l == nil"},
+	{"strangers see the peers", "Stranger", "access.checkNamed", "a.rules().Named(who)", "(a.rules().Named(who) || a.rules() != nil)"},
+	{"who watches goes on for ever", "UserAtSocket", "views.Watch", "		if err := v.access.checkLook(ctx, lock); err != nil {\n			return err\n		}\n		v.", "		v."},
+	{"a call outlives its right", "CallsEndWithTheirRight", "access.begin", "return check(call) })", "return nil })"},
+	{"a removed peer comes back as a client", "RemovedPeerIsNoClient", "access.onlyMembers", "; !isPeer {", "; isPeer {"},
+	{"a removed peer keeps its connection", "RemovedPeerLosesItsUpgradedConnection", "direct.ServeHTTP", "; isPeer {", "; isPeer && false {"},
+	{"a rule for anyone lets a removed peer in", "RemovedPeerIsNoClient", "CheckMember", "inForce.Mentions(who)", "inForce.Named(who)"},
+	{"a revoked client keeps its connection", "PinnedRevocationEnds", "../inbound/secured.handshake", "_ = socket.Close()", ""},
+	{"a revocation is not noticed", "PinnedRevocationEnds", "pins.refresh", "pin.unlist()", ""},
+	{"a revoked client keeps its place in the queue", "PinnedRevocationEnds", "locks.Open", "l.access.pins.bind(s, conn)", ""},
+	{"a revoked client's lock is free at once", "PinnedRevocationWaits", "pins.bind", "end}, false)", "end}, true)"},
+	{"a revoked client keeps dialing", "PinnedRevocationEnds", "../../../client/Client.spare", "c.callers == 0", "c.callers < 0"},
+	{"a revoked client waits for a peer", "PinnedPortChecks", "../../rpc/local/Wire.unusable", "w.Invited &&", "false &&"},
+	{"a client's name is enough", "PinnedPortChecks", "../../../algo/Configuration.Pins", " && cl.Key == key", ""},
+	{"a client's key is enough", "PinnedPortChecks", "../../../algo/Configuration.Pins", "cl.Name == name && ", ""},
+	{"a client trusts any CA", "PinnedForeign", "../../access/credential/verify", "	if err != nil {", "	if false {"},
+	{"a client learns no addresses", "PinnedHoldOutlives", "pins.refresh", "p.addrs.Store(", "p.addrs.CompareAndSwap(nil, "},
+	{"an invited client changes the voters", "PinnedClientCannot", "access.checkVoters", "a.rules() == nil", "false"},
+	{"anybody invites and removes", "PinnedClientCannot", "asOwner", "checkOwner(ctx)", "checkNamed(ctx)"},
+	{"anybody lists the invitations", "PinnedClientCannot", "members.List", "checkOwner(ctx)", "checkNamed(ctx)"},
+	{"a caller without a user passes for root", "PinnedClientCannot", "access.isOwner", "atSocket && a.trustsSocket", "atSocket || !a.trustsSocket"},
+	{"a remote caller passes for one at the socket", "TrustEndsAtTheSocket", "access.isOwner", "atSocket && a.trustsSocket", "atSocket || a.trustsSocket"},
+	{"every user owns the peer", "OnlyRootAndItsUser", "owns", "uid == 0 ||", "uid >= 0 ||"},
+	{"the rights in a certificate are ignored", "RightsOfEveryCall", "certified", "rights.Decode(limit)", "rights.Decode(limit[:0])"},
+	{"rights apply only at a peer with rules", "RightsOfEveryCall", "access.who", " && who.Rights() == nil", ""},
+	{"a rule overrides a credential", "LimitedClientAlsoObeys", "../../access/rules/Set.Allowed", "who.rights.Allow(do, lock) &&", "(s != nil || who.rights.Allow(do, lock)) &&"},
+	{"a credential overrides the rules", "LimitedClientAlsoObeys", "../../access/rules/Set.Allowed", "(s == nil ||", "(s == nil || who.rights != nil ||"},
+	{"a credential for some locks backs up all", "RightsOfEveryCall", "../../access/rules/Set.AllowedAll", "who.rights.AllowAll(do) && ", ""},
+	{"one right includes all", "RightsOfEveryCall", "../../access/rights/Rights.allow", "r.may&do == do", "r.may != 0"},
+	{"rights are for all locks", "RightsOfEveryCall", "../../access/rights/Rights.allow", " && lock.Within(r.locks)", ""},
+	{"a limited client sees the jobs of all locks", "RightsOfEveryCall", "editor.ListJobs", "e.access.allows(who, rules.See, lock)", "e.access.allows(who.Within(nil), rules.See, lock)"},
+	{"a session serves all credentials of a name", "LimitedClientAlsoObeys", "../../access/rules/Identity.Same", " && i.rights.Encode() == other.rights.Encode()", ""},
+	{"a client can rewrite its rights", "LimitedClientCannotChange", "../../access/certs/PinOf", ", []byte(rights)))", "))"},
+	{"an earlier release accepts a limited credential", "LimitedClientCannotChange", "../../access/certs/PinOf", `rights == ""`, `len(rights) >= 0`},
+	{"no caller is told of a pause", "PausesAndAttempts", "readStart", "!r.GetPausable() && ", ""},
+	{"a certificate says nothing", "CertifiedProgram", "conn.identity", "c.who = certified(secure)", "_ = certified(secure)"},
+	{"a peer passes for a program", "CertifiedProgram", "certified", "return rules.Peer(id.Name)", "return rules.Program(id.Name)"},
+	{"a hold lapses before its lease ends", "TestSilentHolder", "../session/Session.lapses", "return r.leaseEnd\n", "return r.leaseEnd - 1e6\n"},
+	{"the hold of any program lapses", "TestSilentWaiters", "../session/Session.lapses", "r.leaseEnd != 0 && s.client.Punctual", "r.leaseEnd != 0"},
+	{"a silent waiter gets its turn", "TestSilentWaiters", "../session/Session.settle", "case s.skips(r, now):", "case false:"},
+	{"a stopping peer forgets its holders", "TestStopKeepsHolders", "../session/Table.Find", "len(s.requests) == 0", "true"},
+}
+
+// TestMistakes makes every mistake and demands that a test notices:
+//
+//	CONCH_TESTS=deep go test ./internal/server/service -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	t.Parallel()
+	for _, m := range mistakes {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")
+	}
+}

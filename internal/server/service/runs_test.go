@@ -1,0 +1,122 @@
+package service
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/conchlock/conch/internal/sys/env"
+)
+
+// A program that speaks JSON gets the verdicts, keys and records that one in Go gets.
+func TestJobCalls(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := obey(t, New(env.Open(join(t))), rule("anyone", "*", "take"))
+		defer r.end()
+		session := r.open(report)
+		r.as(report, "Locks/Acquire", fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x", "label": "web1"}`, session))
+		const daily = `"every": "day", "zone": "Asia/Tokyo", "offset": "10800s", "run": {"at": "1999-06-01T19:00:00Z", "program": %q}`
+		const weekdays = `"schedule": "0 3 * * 1-5", "zone": "Asia/Tokyo", "run": {"at": "1999-06-06T19:00:00Z"}, "grace": %q`
+		const monday = `"key":"1999-06-07T03:00+09:00/cron"`
+		const key = `"key":"1999-06-02T03:00/day/Asia/Tokyo"`
+		for _, c := range []struct{ call, fields, want string }{
+			{"Fail", `"error": "early"`, "has begun no run"},
+			{"Begin", `"run": {}`, "the key is empty"},
+			{"Begin", `"every": "day", "run": {"key": "k"}`, "use only one"},
+			{"Begin", `"zone": "UTC", "run": {"key": "k"}`, "every is missing"},
+			{"Begin", `"every": "day", "zone": "Tokyo"`, "is not known"},
+			{"Begin", fmt.Sprintf(daily, "report"), "{" + key + "}"},
+			{"Begin", fmt.Sprintf(daily, "report"), "{" + key + "}"},
+			{"Fail", `"error": "no\nluck", "exitCode": 3`, "{}"},
+			{"Fail", `"error": "no\nluck", "exitCode": 3`, "{}"},
+			{"Recall", `"wait": "1s"`, `"exitCode":3,"error":"no luck","failures":1`},
+			{"Begin", fmt.Sprintf(daily, "report"), "{" + key + "}"},
+			{"Complete", `"run": {` + key + `}`, "{}"},
+			{"Complete", `"run": {` + key + `}`, "{}"},
+			{"Begin", fmt.Sprintf(daily, "report"), `"done":"the run \"1999-06-02T03:00/day/Asia/Tokyo\" succeeded at `},
+			{"Begin", fmt.Sprintf(daily, "vacuum"), `another program, \"report\"`},
+			{"Begin", `"schedule": "0 25 * * *"`, `the hour \"25\" is invalid`},
+			{"Begin", `"schedule": "@daily", "every": "day"`, "use only one"},
+			{"Begin", `"every": "day", "grace": "60s"`, "schedule is missing"},
+			{"Begin", fmt.Sprintf(weekdays, "-1s"), "out of range"},
+			{"Begin", fmt.Sprintf(weekdays, "60s"), "{" + monday + "}"},
+			{"Complete", `"run": {` + monday + `}`, "{}"},
+			{"Begin", fmt.Sprintf(weekdays, "90s"), `"done":"the 03:00 run of 1999-06-07 succeeded`},
+			{"Recall", `"wait": "1s"`, `"schedule":{"expression":"0 3 * * 1-5","zone":"Asia/Tokyo","grace":"90s"`},
+			{"Begin", `"schedule": "@daily", "run": {"at": "2001-01-01T00:00:00Z"}`, "ahead of the cluster's"},
+		} {
+			w := r.as(report, "Locks/"+c.call, fmt.Sprintf(`{"session": %q, "lock": "x", "token": "1", %s}`, session, c.fields))
+			if !strings.Contains(strings.ReplaceAll(w.Body.String(), " ", ""), strings.ReplaceAll(c.want, " ", "")) {
+				t.Errorf("%s with %s: %s, want %s", c.call, c.fields, w.Body, c.want)
+			}
+		}
+	})
+}
+
+// A copy of Begin that arrives after the result of the run uses up no attempt.
+func TestLateBegin(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := obey(t, New(env.Open(join(t))), rule("anyone", "*", "take"))
+		defer r.end()
+		session := r.open(report)
+		r.as(report, "Locks/Acquire", fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x"}`, session))
+		const begin = `"run": {"key": "k"}, "attempts": 2, "sequence": `
+		for _, c := range []struct{ call, fields, want string }{
+			{"Begin", begin + "1", `{"key":"k","checked":true}`},
+			{"Fail", `"sequence": 2`, "{}"},
+			{"Begin", begin + "1", `"aborted"`},
+			{"Recall", `"wait": "1s"`, `"used":1`},
+			{"Begin", begin + "3", `{"key":"k","checked":true}`},
+		} {
+			w := r.as(report, "Locks/"+c.call, fmt.Sprintf(`{"session": %q, "lock": "x", "token": "1", %s}`, session, c.fields))
+			if !strings.Contains(strings.ReplaceAll(w.Body.String(), " ", ""), c.want) {
+				t.Errorf("%s with %s: %s, want %s", c.call, c.fields, w.Body, c.want)
+			}
+		}
+	})
+}
+
+// A caller that is pausable is bound by pauses and limits. Any other is an earlier client, and runs.
+func TestPausesAndAttemptsInCalls(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := obey(t, New(env.Open(join(t))), rule("anyone", "*", "take"))
+		defer r.end()
+		session := r.open(report)
+		r.as(report, "Locks/Acquire", fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x", "label": "web1"}`, session))
+		const once, runs, author = `"run": {"key": "k"}`, `{"key":"k","checked":true}`, `"author": {"by": "me", "reason": "why"}`
+		for _, c := range []struct{ call, fields, want string }{
+			{"Locks/Begin", `"rerun": true`, "there is no job to run again"},
+			{"Locks/Begin", once + `, "force": true`, "rerun is missing"},
+			{"Locks/Begin", once + `, "attempts": 1001`, "out of range"},
+			{"Locks/Begin", once + `, "attempts": 1`, runs},
+			{"Locks/Begin", once + `, "attempts": 1`, runs},
+			{"Locks/Fail", `"exitCode": 3`, "{}"},
+			{"Locks/Begin", once + `, "pausable": true`, `"exhausted":"\"k\" has used 1 of 1"`},
+			{"Records/PauseJob", author, `{"known":true}`},
+			{"Locks/Begin", once + `, "pausable": true`, `{"key":"k","paused":"by me since`},
+			{"Locks/Begin", once, `{"key":"k"}`},
+			{"Locks/Fail", `"exitCode": 3`, "{}"},
+			{"Records/ListJobs", "", `"attempts":1,"attemptsUsed":2,"unchecked":{"key":"k"`},
+			{"Locks/Begin", `"rerun": true`, runs},
+			{"Locks/Complete", once, "{}"},
+			{"Locks/Begin", `"rerun": true`, `"done":"the run \"k\" succeeded at `},
+			{"Locks/Begin", `"rerun": true, "force": true`, runs},
+			{"Records/ResumeJob", author, `{"found":true}`},
+			{"Records/ResumeJob", author, `{}`},
+		} {
+			body := `{"lock": "x", "token": "1", ` + c.fields + "}"
+			if strings.HasPrefix(c.call, "Locks/") {
+				body = fmt.Sprintf(`{"session": %q, %s`, session, body[1:])
+			} else if c.fields == "" {
+				body = "{}"
+			}
+			if w := r.as(report, c.call, body); !strings.Contains(strings.ReplaceAll(w.Body.String(), " ", ""), strings.ReplaceAll(c.want, " ", "")) {
+				t.Errorf("%s with %s: %s, want %s", c.call, c.fields, w.Body, c.want)
+			}
+		}
+	})
+}

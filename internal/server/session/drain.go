@@ -1,0 +1,116 @@
+package session
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/rpc/fault"
+)
+
+// Drain waits until no client relies on a hold any more: each has released its holds, or their
+// leases have ended. It does not wait for holds that were let go. If it takes long, it calls warn
+// once, with the holds that it waits for. Stop must have been called.
+func (t *Table) Drain(warn func(text string)) {
+	said := false
+	for {
+		t.mu.Lock()
+		var until algo.Instant
+		for _, s := range t.byID {
+			for _, r := range s.requests {
+				if !r.letGo {
+					until = max(until, r.leaseEnd)
+				}
+			}
+		}
+		t.mu.Unlock()
+		left := until.Sub(t.cfg.Clock())
+		if left <= 0 {
+			return
+		}
+		select {
+		case <-time.After(min(time.Duration(left), drainQuiet)):
+			if !said && left > algo.Duration(drainQuiet) {
+				said = true
+				warn(t.awaited(time.Duration(left)))
+			}
+		case <-t.released:
+		}
+	}
+}
+
+// drainQuiet is how long Drain waits before it warns.
+const drainQuiet = 2 * time.Second
+
+// awaited describes the holds that Drain waits for.
+func (t *Table) awaited(left time.Duration) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var holds []string
+	for _, s := range t.byID {
+		for _, r := range s.requests {
+			if r.leaseEnd > t.cfg.Clock() && !r.letGo {
+				holds = append(holds, strings.TrimSuffix(fmt.Sprintf("%s (%s)", r.Lock, r.Options.Label), " ()"))
+			}
+		}
+	}
+	slices.Sort(holds)
+	more := ""
+	if n := len(holds) - maxAwaited; n > 0 {
+		holds, more = holds[:maxAwaited], fmt.Sprintf(" and %d more", n)
+	}
+	return fmt.Sprintf("waits until programs have released their locks, for %s at most: %s%s", left.Round(time.Second), strings.Join(holds, ", "), more)
+}
+
+// maxAwaited is how many holds are named at a time.
+const maxAwaited = 5
+
+// Stop refuses new sessions and requests, and extends no lease of a hold without a ticket. It ends
+// the calls that wait, and all requests that have had no lease. It lets go of the holds that have
+// tickets.
+func (t *Table) Stop() {
+	t.stop()
+	movable := t.cfg.Queue.Movable() == nil
+	t.mu.Lock()
+	t.stopped, t.movable = true, movable
+	var calls []*call
+	unleased, ticketed := make(map[*request]*Session), make(map[*request]*Session)
+	for _, s := range t.byID {
+		for _, r := range s.requests {
+			calls = append(calls, r.waiting...)
+			r.waiting = nil
+			if r.leaseEnd == 0 {
+				s.remove(r)
+				unleased[r] = s
+			} else if r.Ticket != "" {
+				ticketed[r] = s
+			}
+		}
+	}
+	t.mu.Unlock()
+	for _, c := range calls {
+		c.finish(fault.ErrClosed)
+	}
+	for r, s := range unleased {
+		s.abandon(r, fault.ErrClosed, false)
+	}
+	for r, s := range ticketed {
+		s.letGo(r, reasonStop)
+	}
+}
+
+func (t *Table) isStopped() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.stopped
+}
+
+// wakeDrain tells Drain that a hold was released or let go.
+func (t *Table) wakeDrain() {
+	select {
+	case t.released <- struct{}{}:
+	default:
+	}
+}

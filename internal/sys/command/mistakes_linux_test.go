@@ -1,0 +1,67 @@
+package command
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// mistakes are rules of this package, each broken on purpose, and the tests that
+// must notice.
+var mistakes = []struct{ what, tests, in, old, new string }{
+	{"SIGTERM is all", "HoldEnds", "runner.enforce", "if r.forfeited || o == kill {", "if r.forfeited {"},
+	{"SIGKILL comes when the lease ends", "Watch", "watch.look", "last := deadline.Add(-w.margin())", "last := deadline"},
+	{"only the command is ended, not its group", "Signals$", "runner.send", "unix.Kill(-r.group, sig)", "unix.Kill(r.group, sig)"},
+	{"orphans are not adopted", "Daemons", "adopt", "unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil", "true"},
+	{"who left the group is not killed", "LeftBehind$", "runner.killEach", "unix.Kill(pid, unix.SIGKILL)", "_ = pid"},
+	{"a renewal comes too late after SIGTERM", "Watch", "watch.look", "!ended && (!leased || now.Before(begin))", "w.asked.IsZero() && !ended && (!leased || now.Before(begin))"},
+	{"a stopped command goes on whatever has become of the hold", "StoppedTooLong", "runner.resume", "	if !r.lasts() {\n		r.forfeited", "	if false {\n		r.forfeited"},
+	{"who left the group goes on while we are stopped", "StoppedTooLong", "runner.suspend", "if !r.freeze() {", "if r.send(unix.SIGSTOP); false {"},
+	{"we do not stop with the command", "StopTyped", "runner.suspend", "	stopSelf()\n", ""},
+	{"a job in the background never gets the terminal", "StartedInBackground", "runner.halt", "case asksTerminal && r.tty.foreground():", "case false:"},
+	{"the terminal is the command's whoever else needs it", "Script", "terminal.alone", "os.Getpid() != t.group", "os.Getpid() == 0"},
+	{"beside others the command has a group of its own", "InFront|LoopInterrupted", "runner.start", "r.beside = r.tree.adopts &&", "r.beside = false &&"},
+	{"beside others a signal that was typed is passed on", "TypedInPipeline", "runner.handle", "if typed && r.early", "if false && typed && r.early"},
+	{"beside others what comes before the command is lost", "EarlySignal", "runner.handle", "typed && r.early <= 0 &&", "typed &&"},
+	{"beside others a signal that was sent is not passed on", "SignalsInScript", "runner.part", "os.Getpid() != r.group && unix.Setpgid(0, 0) == nil", "false"},
+	{"without job control a script that was stopped stays so", "StopTypedWithoutJobControl", "runner.halt", "unix.Kill(-r.group, unix.SIGCONT)", "_ = r"},
+	{"another runner is taken for a shell", "StopTypedWithoutJobControl", "jobControl", "if p.group == group || p.pid == self.pid {", "if p.pid == self.pid {"},
+	{"a shell in a pipeline is not continued", "ShellInPipeline", "runner.resume", "		unix.Kill(-own, unix.SIGCONT)", "		_ = own"},
+	{"others are sent what the command is", "OthersInScript", "runner.send", "	if r.beside {\n		for", "	if false {\n		for"},
+	{"others are the keeper's business", "OthersInScript", "runner.start", "		r.group = r.tty.group\n", "		r.group = r.tty.group\n		r.keeper.job.Group, r.keeper.again = r.group, time.Time{}\n"},
+	{"what all were told to do is not known to us", "OthersInScript", "runner.exit", "			r.told, r.result.Ours = true, true //", "			//"},
+	{"who has left the group is not stopped with it", "StopTyped", "runner.suspend", "	r.rejoin()\n	stopOthers()", "	stopOthers()"},
+	{"the terminal is not taken back", "LeftBehind", "terminal.take", "		unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, t.group)\n", ""},
+	{"the modes of the terminal stay as they are", "TerminalModes", "Command.Run", "		r.tty.restore()\n", ""},
+	{"the outer environment wins", "Environment", "Command.Run", "environment(os.Environ(), env)", "append(env, os.Environ()...)"},
+	{"a command outlives us and the keeper", "KilledTogether", "attributes", "Pdeathsig: unix.SIGKILL", "Pdeathsig: 0"},
+	{"what we have started outlives us", "Killed/with", "Keep", "			j.end(true)\n", ""},
+	{"what the command has left behind outlives us", "Killed/after", "runner.loop", "if r.exited && !r.relieved {", "if false {"},
+	{"the keeper goes by the group alone", "Killed", "job.has", "j.Group != 0 && p.group == j.Group || j.named(p.thread)", "j.Group != 0 && p.group == j.Group"},
+	{"the keeper goes by the environment alone", "Killed", "job.has", "j.Group != 0 && p.group == j.Group || j.named(p.thread)", "j.named(p.thread)"},
+	{"while we are stopped the command works on", "RunnerStopped", "Keep", "			j.end(false)\n", ""},
+	{"a job is done although the keeper has killed a part", "StoppedAfterCommand", "runner.loop", "r.keeper.hasKilled() &&", "r.keeper.hasKilled() && r.result.Code != 0 &&"},
+	{"a keeper that was stopped stays so", "KeeperStopped", "runner.reap", "				unix.Kill(pid, unix.SIGCONT) //", "				//"},
+	{"the keeper takes the lease for longer than it is", "KeeperTold", "keeper.tell", "k.timer(rest-margin/2)", "rest"},
+	{"timers run as quickly as the clock", "SlowTimers", "runner.loop", "r.spec.Timer(time.Until(wake))", "time.Until(wake)"},
+	{"a stopped command keeps the others out", "StoppedWithoutJobControl", "runner.halt", "		r.limit = r.hold.Deadline()\n", ""},
+	{"a stopped command cannot be ended", "TerminateStopped", "runner.handle", "			r.send(unix.SIGCONT) // what is stopped could not end, as shells know\n", ""},
+	{"what was there before is the command's", "Strangers", "adopt", "			t.strangers[p.pid] = true\n", ""},
+	{"nobody waits for what is left behind", "LeftBehind", "runner.loop", "r.exited && r.empty(none)", "r.exited && (none || true)"},
+	{"what was told to end is left behind", "Termination", "runner.leaves", "r.exited && !r.told &&", "r.exited &&"},
+	{"what has lost the hold is left behind", "Daemons", "runner.leaves", " && !r.result.Lost", ""},
+	{"nohup is undone", "Ignored", "notifyOfJobSignals", "if !signal.Ignored(s) {", "if true {"},
+	{"without job control a command that was stopped stays so", "StopWithoutJobControl", "runner.halt", "	case r.lasts():\n", "	case false:\n"},
+	{"signals end by exit code", "ExitCodes", "runner.exit", "128 + int(status.Signal())", "int(status.Signal())"},
+	{"a directory is a program", "Resolve", "runnable", "case info.IsDir():", "case false:"},
+}
+
+// TestMistakes makes every mistake and demands that a test notices:
+//
+//	CONCH_TESTS=deep go test ./internal/sys/command -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	for _, m := range mistakes {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "5m")
+	}
+}

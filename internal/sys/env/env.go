@@ -1,0 +1,30 @@
+// Package env describes what a peer and a client run on: a network, a clock and a disk.
+// Programs get those of the machine. Tests can get them in memory, from package virtual.
+//
+// [Sealed] carries an environment into packages conch and client, and the parts of a peer out to
+// its service, without adding to the public API.
+package env
+
+import (
+	"context"
+	"net"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/sys/clock"
+	"github.com/conchlock/conch/internal/sys/resolve"
+)
+
+// Client is what a client runs on.
+type Client struct {
+	// Clock reads the clock by which leases are counted.
+	Clock func() algo.Instant
+	// Dial connects to the service of a peer.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Lookup returns the IP addresses of a host name.
+	Lookup func(ctx context.Context, host string) ([]string, error)
+}
+
+// RealClient returns the machine's clock and network.
+func RealClient() Client {
+	return Client{Clock: clock.Now, Dial: new(net.Dialer).DialContext, Lookup: resolve.New().Host}
+}

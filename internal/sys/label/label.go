@@ -1,0 +1,69 @@
+// Package label makes the default label of a holder, with which an operator can find its process.
+//
+// Its functions ask the operating system, so call them once and keep the result.
+package label
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/sys/accounts"
+)
+
+// Default returns the label of this process, such as "deploy@web1 (process 4711, worker)".
+func Default() string {
+	if len(os.Args) == 0 {
+		return For("")
+	}
+	return For(filepath.Base(os.Args[0]))
+}
+
+// For is like Default, for a process that runs another program under a lock. Every peer shows the
+// label, so it has none of the program's arguments, which may contain passwords.
+func For(program string) string { return format(UserAtHost(), os.Getpid(), program) }
+
+// format shortens its texts as needed, so that the label is valid and always has the process ID.
+func format(who string, pid int, program string) string {
+	text := fmt.Sprintf("%s (process %d", shorten(Printable(who), algo.MaxLockName*3/4), pid)
+	if program = Printable(program); program != "" {
+		text += ", " + program
+	}
+	return shorten(text, algo.MaxLockName-1) + ")"
+}
+
+// shorten cuts a text to at most size bytes, between two characters.
+func shorten(text string, size int) string {
+	return strings.ToValidUTF8(text[:min(len(text), size)], "")
+}
+
+// UserAtHost returns the user who runs this process and the name of the machine, as in "deploy@web1".
+func UserAtHost() string {
+	host, _ := os.Hostname() // It is empty after an error.
+	return userName() + "@" + cmp.Or(host, "unknown")
+}
+
+// userName returns the user's ID if the account has no name, as is common in containers.
+func userName() string {
+	if u, err := user.Current(); err == nil {
+		return u.Username
+	}
+	uid := strconv.Itoa(os.Getuid())
+	return cmp.Or(accounts.Name(accounts.User, uid), uid)
+}
+
+// Printable replaces what cannot be shown in one line of text.
+func Printable(text string) string {
+	return strings.TrimSpace(strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}, strings.ToValidUTF8(text, "?")))
+}
