@@ -15,7 +15,7 @@ import (
 	"github.com/conchlock/conch/internal/testkit/certstest"
 )
 
-// The bad days of managed clusters are tested in virtual time, in internal/virtual. This test has
+// The bad days of managed clusters are tested in virtual time, in internal/peer. This test has
 // real connections, certificates and directories. The only vote goes from a to b.
 func TestManagedWithTLS(t *testing.T) {
 	t.Parallel()

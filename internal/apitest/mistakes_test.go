@@ -11,14 +11,6 @@ import (
 // mistakes are rules of runs that are done once, and of leaders, each broken on purpose, and
 // the tests that must notice.
 var mistakes = []struct{ what, tests, in, old, new string }{
-	{"a voter that finds other voters claims to know all notes", "FewerVoters", "../peer/state/State.NoteVoters", "s.blank = s.blank || changed", ""},
-	{"a voter in doubt lets new voters deny a note", "DoNotDenyThem", "../../algo/relay/internal/voter/Store.receiveFetch", "!s.site.Votes || s.doubts", "!s.site.Votes"},
-	{"a restart ends the doubt", "DoNotDenyThem", "../peer/state/State.NoteVoters", "risk == nil || !slices.Contains(voters, self)", "true"},
-	{"the holders of a note may all be removed", "WouldLoseNotes", "../peer/state/loss", "len(gone) > len(before)/2", "len(gone) > len(before)"},
-	{"a former voter keeps its notes", "FormerVoterBringsNothingBack", "../peer/state/State.dropOutdated", "len(s.memos) == 0 ||", "true ||"},
-	{"a former voter drops the only copies", "FormerVotersKeepTheOnlyCopies", "../peer/state/State.NoteVoters", " && len(s.memos) == 0", ""},
-	{"a step counts before the notes are copied", "WouldLoseNotes", "../peer/state/State.NoteVoters", "!s.blank || !slices.Contains(voters, self) && !votesIn(last, self)", "true"},
-	{"a former voter drops notes that it has not passed on", "HasNotPassedOn", "../peer/state/State.NoteVoters", " && !votesIn(last, self)", ""},
 	{"nobody looks whether it is done", "Every|OnceMore", "../jobs/memo/Memo.success", "if same(done.GetKey()) {", `if same("") {`},
 	{"it runs if that is not known", "OnceMore", "../../Hold.undone", `return fmt.Errorf("%w: cannot tell whether %s has already run: %w", ErrNoRecord, what, err)`, "_ = what\nreturn nil"},
 	{"it runs although its record cannot be kept", "RecordCannotBeKept", "../../Hold.begin", `return fmt.Errorf("%w: cannot record the start of %q: %w", ErrNoRecord, r.Key, err)`, "return nil"},

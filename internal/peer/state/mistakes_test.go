@@ -26,6 +26,6 @@ func TestMistakes(t *testing.T) {
 		{"a recovery forgets the tokens that only the lost voters knew", "PlanRecovery", "max(0, wall.UnixMicro())", "0"},
 		{"a recovery keeps the first note that it finds", "newestMemos", "m.Number > newest[m.Lock].Number", "newest[m.Lock].Number == 0"},
 	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^TestRecovery", "2m", "../../virtual")
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^TestRecovery", "2m", "..")
 	}
 }

@@ -1,4 +1,4 @@
-package apitest
+package peer_test
 
 import (
 	"fmt"

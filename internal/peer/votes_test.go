@@ -1,4 +1,4 @@
-package virtual_test
+package peer_test
 
 import (
 	"context"
