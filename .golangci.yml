@@ -128,6 +128,11 @@ linters:
             - github.com/conchlock/conch/internal/jobs/memo
             - github.com/conchlock/conch/internal/hold/quota
             - github.com/conchlock/conch/internal/access/rules
+        # The service and the public API are two users of the same peer.
+        service-knows-no-public-api:
+          list-mode: lax
+          files: ["!$test", "${base-path}/internal/server/{inbound,service}/**"]
+          deny: [pkg: github.com/conchlock/conch$]
         # Every call reaches a session through the service, which checks the caller's rights.
         only-the-service-has-sessions:
           list-mode: lax

@@ -59,6 +59,20 @@
 // Code that takes a [Locks] works with both a client and a peer. Test it with
 // [github.com/conchlock/conch/conchtest], which runs a cluster in memory.
 //
+// # Operate a cluster
+//
+// A [Peer] and a client also have the methods behind the commands for operators. A program that only
+// takes locks needs none of them.
+//
+//   - [Peer.Look], [Peer.AskHolder] and [Peer.EndHold] show and end holds.
+//   - [Peer.Jobs], [Peer.PauseJob], [Peer.Backup] and [Peer.Prune] manage the records of jobs.
+//   - [Peer.Invite], [Peer.Remove] and [Peer.ChangeVoters] change the members.
+//
+// A method that changes something takes a [Request], which says who calls and why:
+//
+//	by := conch.Request{By: "deploy script", Reason: "the database is being moved"}
+//	_, err := locks.PauseJob(ctx, "report", 0, 2*time.Hour, by)
+//
 // # Guarantees
 //
 // At any time, at most one peer in the cluster believes that it holds a given lock.

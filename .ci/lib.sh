@@ -129,13 +129,13 @@ each_module() {
 # baseline prints the commit after which code counts as new. A checkout that lacks it, such as a
 # shallow clone, uses its oldest commit. Without any history it prints nothing.
 baseline() {
-	local release=3ddf0c1
+	local commit=a976fffe
 	if [ ! -e .git ]; then
 		echo "this copy has no history, so no Go or TypeScript code counts as new" >&2
-	elif git merge-base --is-ancestor $release HEAD 2>/dev/null; then
-		echo $release
+	elif git merge-base --is-ancestor $commit HEAD 2>/dev/null; then
+		echo $commit
 	else
-		echo "commit $release is not in the history; code counts as new from the oldest commit on" >&2
+		echo "commit $commit is not in the history; code counts as new from the oldest commit on" >&2
 		git rev-list --max-parents=0 HEAD | tail -n 1
 	fi
 }
