@@ -37,6 +37,10 @@ type Policy struct {
 	// ReplaceAfter is how long a voter may be down before a spare gets its vote. If it is 0, no
 	// member loses its vote automatically.
 	ReplaceAfter Duration
+
+	// Marked is set before the first lock is reserved, and stays set. Releases that would grant a
+	// reserved lock find a marked configuration invalid.
+	Marked bool
 }
 
 // Invitation lets machines become members. Its name is the ID of its key.
@@ -71,6 +75,9 @@ type Client struct {
 // cluster that machines join by invitation, and never changes.
 func (p Policy) PinsKeys() bool { return p.CA != Key{} }
 
+// Reserves reports whether locks can be reserved.
+func (p Policy) Reserves() bool { return p.Marked }
+
 // Local reports whether the cluster is for the programs of one machine. It then has one member for good.
 func (p Policy) Local() bool { return p.WantVoters == 1 }
 
@@ -84,7 +91,7 @@ func (p Policy) Equal(q Policy) bool {
 		a.Addrs, a.Named, a.Rights = b.Addrs, b.Named, b.Rights
 		return a == b
 	}
-	return p.CA == q.CA && p.WantVoters == q.WantVoters && p.ReplaceAfter == q.ReplaceAfter &&
+	return p.CA == q.CA && p.WantVoters == q.WantVoters && p.ReplaceAfter == q.ReplaceAfter && p.Marked == q.Marked &&
 		slices.EqualFunc(p.Invitations, q.Invitations, sameInvitation) && slices.EqualFunc(p.Clients, q.Clients, sameClient)
 }
 

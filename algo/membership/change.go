@@ -81,6 +81,9 @@ func follows(base, next algo.Configuration) error {
 	if !sameCluster || next.Version != base.Version+1 || next.Before != base.TTL || next.Floor < base.Floor {
 		return fmt.Errorf("it is no successor of version %d", base.Version)
 	}
+	if base.Reserves() && !next.Reserves() {
+		return errors.New("a cluster that allows reservations does so for good")
+	}
 	if changed := append(lostVotes(base, next), lostVotes(next, base)...); len(changed) > 1 {
 		return fmt.Errorf("only one voter can come or go at a time, and this changes %s", algo.JoinNames(changed))
 	}

@@ -12,6 +12,7 @@ import (
 // versions, and each Report carries the whole configuration.
 type Presence struct {
 	Reaches []algo.PeerName // the members to which its link is up, sorted
+	Ungated []algo.PeerName // those of them whose release knows no reservations, sorted
 	Site    string          // may be empty
 	Leaving bool            // It is about to stop.
 	Rules   uint64          // the digest of its access rules; 0 if it serves no clients

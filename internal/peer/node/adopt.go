@@ -96,6 +96,7 @@ func (n *Node) adopt(c algo.Configuration) {
 	n.cfg.Setup.Voters, n.cfg.Setup.TTL = c.Voters(), c.TTL
 	a.ttl.Store(int64(c.TTL))
 	a.cluster.Store(c.Cluster)
+	a.marked.Store(c.Marked)
 	n.admitMembers()
 	why := fmt.Sprintf("adopts version %d of the configuration: the voters are %v, and the TTL is %s", c.Version, c.Voters(), time.Duration(c.TTL))
 	n.step(algo.Input{Kind: algo.Adopt, Configuration: &c}, trace.Event{Kind: trace.Note, Reason: why})
@@ -108,6 +109,9 @@ func (n *Node) adopt(c algo.Configuration) {
 
 // ClusterID returns the Cluster of the configuration in force. It does not take n.mu.
 func (n *Node) ClusterID() uint64 { return n.agreement.cluster.Load() }
+
+// Reserves reports whether the configuration in force allows reservations. It does not take n.mu.
+func (n *Node) Reserves() bool { return n.agreement.marked.Load() }
 
 // admitMembers makes all members known.
 func (n *Node) admitMembers() {

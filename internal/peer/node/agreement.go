@@ -67,6 +67,7 @@ type agreement struct {
 	config   algo.Configuration // in force
 	ttl      atomic.Int64       // config.TTL, for those who do not hold n.mu
 	cluster  atomic.Uint64      // config.Cluster, likewise
+	marked   atomic.Bool        // config.Marked, likewise
 	bound    algo.Duration      // on disk
 	lapses   algo.Instant       // when the promises of earlier incarnations and versions are over
 	young    algo.Instant       // until when holds may begin with a lease of the version before
@@ -90,6 +91,7 @@ func (n *Node) beginAgreement() {
 	a.ttl.Store(int64(n.cfg.Setup.TTL))
 	a.lapses = n.now.Add(a.bound)
 	a.cluster.Store(a.config.Cluster)
+	a.marked.Store(a.config.Marked)
 }
 
 // agree gives the machine an input, and then the messages that it sends to itself. The Lamport
@@ -269,6 +271,8 @@ type MemberState struct {
 	Undecided bool // It has accepted a change whose outcome it does not know.
 	// Older means that it speaks a version of the link protocol below 7, as of its last contact.
 	Older bool
+	// Ungated means that its release knows no reservations, as of its last contact.
+	Ungated bool
 	// Presence is the last one that it has announced on its present link, or nil. It must not be changed.
 	Presence *membership.Presence
 }
@@ -290,7 +294,7 @@ func (n *Node) Membership() Membership {
 		p := n.peers[name]
 		if p != nil {
 			s.Up, s.Reason, s.Follows = p.up, p.reason, p.follows
-			s.Older, s.Presence = p.presence.older, p.presence.heard
+			s.Older, s.Ungated, s.Presence = p.presence.older, p.presence.ungated, p.presence.heard
 			s.Abstains = time.Duration(max(0, p.abstains.Sub(now)))
 			s.Unlinked = n.peerStatus(name, p).Unlinked()
 		}

@@ -10,6 +10,7 @@ import (
 // presences is what has been announced on one link.
 type presences struct {
 	older       bool // The other peer does not know the message.
+	ungated     bool // See Contact.
 	sent, heard *membership.Presence
 }
 
@@ -39,5 +40,6 @@ func (n *Node) Notify() {
 }
 
 func samePresence(a, b *membership.Presence) bool {
-	return a != nil && a.Site == b.Site && a.Leaving == b.Leaving && a.Rules == b.Rules && slices.Equal(a.Reaches, b.Reaches)
+	return a != nil && a.Site == b.Site && a.Leaving == b.Leaving && a.Rules == b.Rules &&
+		slices.Equal(a.Reaches, b.Reaches) && slices.Equal(a.Ungated, b.Ungated)
 }

@@ -79,6 +79,7 @@ type Contact struct {
 	NoDrops     bool             // its version erases no memos
 	Legacy      bool             // it speaks a version of the link protocol below 5
 	Older       bool             // it speaks a version of the link protocol below 7
+	Ungated     bool             // its version knows no reservations
 	Follows     bool             // it can adopt versions of the configuration
 	Abstains    time.Duration    // for how much longer it grants no votes; 0 if that is not known
 	Link        Link

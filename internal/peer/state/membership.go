@@ -29,6 +29,10 @@ const managedMark = " (managed, which needs a later version of Conch)"
 // earlier versions would drop, so it has pinnedMark in place of managedMark.
 const pinnedMark = " (joined by invitation, which needs a later version of Conch)"
 
+// markBit in want_voters stands for algo.Policy.Marked. Earlier releases refuse such a number, while
+// they would drop a new field and go on.
+const markBit = 256
+
 // ErrNoDirectory means that a record cannot be kept, because the peer has no directory.
 var ErrNoDirectory = errors.New("the peer has no directory")
 
@@ -96,6 +100,9 @@ type member struct {
 
 func newConfiguration(c algo.Configuration) configuration {
 	w := configuration{c.Version, nil, c.TTL, c.Before, c.Floor, c.Cluster, c.Recovered, c.CA, nil, nil, c.WantVoters, c.ReplaceAfter}
+	if c.Marked {
+		w.WantVoters |= markBit
+	}
 	for _, m := range c.Members {
 		w.Members = append(w.Members, member(m))
 	}
@@ -113,7 +120,7 @@ func (w configuration) read() algo.Configuration {
 	for _, m := range w.Members {
 		c.Members = append(c.Members, algo.Member(m))
 	}
-	c.Policy = algo.Policy{CA: w.CA, WantVoters: w.WantVoters, ReplaceAfter: w.ReplaceAfter}
+	c.Policy = algo.Policy{CA: w.CA, WantVoters: w.WantVoters &^ markBit, ReplaceAfter: w.ReplaceAfter, Marked: w.WantVoters&markBit != 0}
 	for _, i := range w.Invitations {
 		c.Invitations = append(c.Invitations, algo.Invitation(i))
 	}

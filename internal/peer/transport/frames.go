@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/peer/transport/codec"
 	"github.com/conchlock/conch/internal/peer/transport/link"
 	"github.com/conchlock/conch/internal/peer/transport/wire"
 )
@@ -93,7 +94,7 @@ func encodeConfiguration(c algo.Configuration) *wire.Configuration {
 	if !c.PinsKeys() {
 		return w
 	}
-	w.Policy = &wire.Policy{Ca: encodeKey(c.CA), WantVoters: c.WantVoters, ReplaceAfterNs: int64(c.ReplaceAfter)}
+	w.Policy = &wire.Policy{Ca: encodeKey(c.CA), WantVoters: codec.EncodeWantVoters(c.Policy), ReplaceAfterNs: int64(c.ReplaceAfter)}
 	for _, i := range c.Invitations {
 		w.Policy.Invitations = append(w.Policy.Invitations, &wire.PolicyInvitation{
 			Key: encodeKey(i.Key), Created: i.Created, Expires: i.Expires, Uses: i.Uses, Reusable: i.Reusable, Addrs: i.Addrs, Named: i.Named,
@@ -137,7 +138,8 @@ func decodeConfiguration(w *wire.Configuration) algo.Configuration {
 	if c.CA = decodeKey(p.GetCa()); !c.PinsKeys() {
 		return c
 	}
-	c.WantVoters, c.ReplaceAfter = p.GetWantVoters(), algo.Duration(p.GetReplaceAfterNs())
+	c.WantVoters, c.Marked = codec.DecodeWantVoters(p.GetWantVoters())
+	c.ReplaceAfter = algo.Duration(p.GetReplaceAfterNs())
 	for _, i := range p.GetInvitations() {
 		c.Invitations = append(c.Invitations, algo.Invitation{
 			Key: decodeKey(i.GetKey()), Created: i.GetCreated(), Expires: i.GetExpires(), Uses: i.GetUses(), Reusable: i.GetReusable(),

@@ -45,6 +45,7 @@ type Cluster struct {
 	telling   sync.Mutex                // orders the announcements, and is taken before mu
 	mu        sync.Mutex                // orders the surveys for history
 	history   history
+	marking   turn // lets one call at a time propose the mark
 }
 
 // Survey returns what this peer knows now.
@@ -66,7 +67,7 @@ func (c *Cluster) Survey() *Survey {
 			peer.Reason = "it has only just connected"
 		} else if p.Up {
 			peer = Peer{Up: true, Follows: p.Follows, Managed: p.Managed, ID: p.ID, Version: p.Version, Settled: p.Settled, Undecided: p.Undecided}
-			peer.Abstains, peer.Older = p.Abstains, p.Older
+			peer.Abstains, peer.Older, peer.Ungated = p.Abstains, p.Older, p.Ungated
 			peer.hear(p.Presence)
 		}
 		s.Peers[p.Name] = peer
@@ -85,7 +86,7 @@ func (c *Cluster) Survey() *Survey {
 		if d != nil {
 			s.StopsIn = time.Until(d.deadline)
 		}
-		own.hear(&membership.Presence{Reaches: s.connected(), Site: c.Site, Leaving: d != nil, Rules: c.rules.Load()})
+		own.hear(&membership.Presence{Reaches: s.connected(), Ungated: s.connectedUngated(), Site: c.Site, Leaving: d != nil, Rules: c.rules.Load()})
 		s.Peers[s.Self] = own
 		c.history.observe(s, time.Now())
 	}

@@ -66,6 +66,8 @@ type Peer struct {
 	// Older means that it runs a release that announces no presence, drops the advice in a policy and
 	// refuses credentials with rights.
 	Older bool
+	// Ungated means that it runs a release that knows no reservations.
+	Ungated bool
 
 	// The rest is set only if the cluster pins keys.
 
@@ -75,6 +77,8 @@ type Peer struct {
 	Leaving   bool            // It is about to stop.
 	Site      string          // the last one that this peer has heard of; may be empty
 	Rules     uint64          // the digest of its access rules, NoRules, or 0 if they are unknown
+	// ReachesUngated lists those in Reaches that are Ungated.
+	ReachesUngated []algo.PeerName
 	// Absent is for how long neither this peer nor a voter that it reaches has reached the member.
 	// Present is for how long one of them has. Both count only while this peer has a majority.
 	Absent, Present time.Duration
@@ -168,6 +172,9 @@ func difference(from, to algo.Configuration) string {
 	}
 	if from.TTL != to.TTL {
 		parts = append(parts, fmt.Sprintf("the TTL changes to %s", time.Duration(to.TTL)))
+	}
+	if to.Reserves() && !from.Reserves() {
+		parts = append(parts, markStep)
 	}
 	return cmp.Or(strings.Join(parts, ", "), "the voters and the TTL stay")
 }

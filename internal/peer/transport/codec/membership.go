@@ -36,6 +36,8 @@ func presence(c *Coder, m membership.Presence) membership.Presence {
 	optional(c, 2, "site", &m.Site, text)
 	boolean(c, 3, &m.Leaving)
 	integer(c, 4, &m.Rules)
+	repeated(c, 5, "ungated", &m.Ungated, membership.MaxMembers, peer)
+	sorted(c, "ungated", m.Ungated, itself)
 	if err := membership.CheckSite(m.Site); err != nil {
 		c.refuse("site: %v", err)
 	}
@@ -102,9 +104,28 @@ func policy(c *Coder, m algo.Policy) algo.Policy {
 	required(c, 1, "ca", &m.CA, key)
 	repeated(c, 2, "invitations", &m.Invitations, membership.MaxInvitations, invitation)
 	repeated(c, 3, "clients", &m.Clients, membership.MaxClients, client)
-	integer(c, 4, &m.WantVoters)
+	want := EncodeWantVoters(m)
+	integer(c, 4, &want)
+	m.WantVoters, m.Marked = DecodeWantVoters(want)
 	integer(c, 5, &m.ReplaceAfter)
 	return m
+}
+
+// markBit in want_voters stands for algo.Policy.Marked. Earlier releases refuse such a number, so they
+// never accept, complete or adopt that version. They would drop a new field and go on.
+const markBit = 256
+
+// EncodeWantVoters returns the field want_voters of a policy.
+func EncodeWantVoters(p algo.Policy) uint32 {
+	if p.Marked {
+		return p.WantVoters | markBit
+	}
+	return p.WantVoters
+}
+
+// DecodeWantVoters reverses EncodeWantVoters.
+func DecodeWantVoters(field uint32) (want uint32, marked bool) {
+	return field &^ markBit, field&markBit != 0
 }
 
 func invitation(c *Coder, m algo.Invitation) algo.Invitation {

@@ -12,7 +12,7 @@ import (
 // Version is the version of the protocol; VersionMin is the oldest that is
 // still spoken.
 const (
-	Version    = 7
+	Version    = 8
 	VersionMin = 1
 	// versionMemos is the first version whose peers keep memos.
 	versionMemos = 2
@@ -27,6 +27,8 @@ const (
 	// versionPresence is the first version whose peers send a membership.Presence, keep the advice in
 	// a policy, and check the rights in a credential.
 	versionPresence = 7
+	// versionReservations is the first version whose peers grant a reserved lock only to its owner.
+	versionReservations = 8
 )
 
 const (

@@ -26,6 +26,9 @@ func (t *Transport) hello(to algo.PeerName, floor uint64) *Hello {
 	if h.Configuration.PinsKeys() {
 		h.VersionMin = versionPins
 	}
+	if h.Configuration.Reserves() {
+		h.VersionMin = versionReservations
+	}
 	return h
 }
 
@@ -42,6 +45,9 @@ func (t *Transport) check(h *Hello) *Refusal {
 	}
 	if own.Configuration.PinsKeys() && h.Version < versionPins {
 		return refuse(CauseVersion, "machines join this cluster by invitation, and %q runs a release of Conch that knows no invitations: upgrade it", short(h.From))
+	}
+	if own.Configuration.Reserves() && h.Version < versionReservations {
+		return refuse(CauseVersion, "this cluster has used --lease or conch acquire, and %q runs a release of Conch that knows neither: upgrade it", short(h.From))
 	}
 	if h.VersionMin > Version || h.Version < VersionMin {
 		return refuse(CauseVersion, "%s speaks versions %d to %d of the protocol, %q %d to %d: update the older one (neighbouring versions understand each other)",

@@ -111,9 +111,10 @@ func (t *Transport) Adopt(c algo.Configuration) {
 func (p *peer) adopt(now *Identity) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	follows := p.follows && (!now.Configuration.Reserves() || p.version >= versionReservations)
 	switch {
 	case p.gone:
-	case !p.follows && (p.link != nil || p.out.liveLocked()):
+	case !follows && (p.link != nil || p.out.liveLocked()):
 		p.loseLinkLocked(fmt.Sprintf("%s cannot adopt version %d of the configuration", p.name, now.Configuration.Version))
 	case p.out == nil:
 		if !p.resting.Load() {
