@@ -35,6 +35,15 @@ need() {
 	has "$1" || apt_install "${2:-$1}" "${@:3}"
 }
 
+# need_packages PACKAGE... installs those of the Debian packages that are missing.
+need_packages() {
+	local package missing=()
+	for package; do
+		[ "$(dpkg-query -Wf '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
+	done
+	[ ${#missing[@]} = 0 ] || apt_install "${missing[@]}"
+}
+
 # need_version COMMAND VERSION [GO-PACKAGE] puts that version of a tool into PATH, because
 # the findings of linters vary. It takes the binary of conda-forge if micromamba is there.
 # Otherwise it compiles the Go package or, if none is given, uses pip.
