@@ -31,6 +31,11 @@ func (h *Hold) Token() Token { return Token(h.inner.Token()) }
 // stop.
 func (h *Hold) Deadline() time.Time { return h.inner.Deadline() }
 
+// Renewed returns a channel that is closed when the Deadline next changes. Use it to pass each
+// deadline on, for example to a watchdog. Call Renewed before Deadline, so that you miss no renewal.
+// The end of the hold does not close the channel.
+func (h *Hold) Renewed() <-chan struct{} { return h.inner.Renewed() }
+
 // TTL returns how long the lease lasts at most after a renewal. It follows the TTL of the
 // cluster, which may change during the hold. With package client, it is at most the TTL of the
 // session. Time left until the Deadline is best compared with this.

@@ -117,13 +117,25 @@ type held struct {
 func (h *held) Context() context.Context { return h.all.Context() }
 
 // Deadline implements command.Hold.
-func (h *held) Deadline() (first time.Time) {
+func (h *held) Deadline() time.Time {
+	deadline, _ := h.firstLease()
+	return deadline
+}
+
+// Renewed implements command.Hold.
+func (h *held) Renewed() <-chan struct{} {
+	_, renewed := h.firstLease()
+	return renewed
+}
+
+// firstLease returns the lease that ends first. Renewing any other lease gains no time.
+func (h *held) firstLease() (deadline time.Time, renewed <-chan struct{}) {
 	for _, hold := range h.each {
-		if d := hold.Deadline(); first.IsZero() || !d.IsZero() && d.Before(first) {
-			first = d
+		if r, d := hold.Renewed(), hold.Deadline(); deadline.IsZero() || !d.IsZero() && d.Before(deadline) {
+			deadline, renewed = d, r
 		}
 	}
-	return first
+	return deadline, renewed
 }
 
 // Unlock gives all of them back.

@@ -55,6 +55,7 @@ type watched struct {
 	ctx        context.Context
 	cancel     context.CancelCauseFunc
 	onEnd      map[*func(error)]struct{}
+	renewed    chan struct{}
 	asked      chan struct{}
 	by, reason string
 	turn       chan struct{}
@@ -76,6 +77,10 @@ func (l *Lease) Extend(deadline algo.Instant, margin algo.Duration, now algo.Ins
 	g.advance(now) // The timer may be late.
 	if l.cause != nil {
 		return false
+	}
+	if w := l.watched; w != nil && w.renewed != nil && deadline != l.deadline {
+		close(w.renewed)
+		w.renewed = nil
 	}
 	l.deadline = deadline
 	if deadline == algo.Never {
@@ -164,6 +169,17 @@ func (l *Lease) Deadline() time.Time {
 		return time.Time{}
 	}
 	return wall.Add(time.Duration(l.deadline.Sub(now)))
+}
+
+// Renewed returns a channel that is closed when the deadline next changes.
+func (l *Lease) Renewed() <-chan struct{} {
+	l.guard.mu.Lock()
+	defer l.guard.mu.Unlock()
+	w := l.watch()
+	if w.renewed == nil {
+		w.renewed = make(chan struct{})
+	}
+	return w.renewed
 }
 
 // Context returns a context that ends with the lease, with the same cause.

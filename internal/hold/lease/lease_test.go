@@ -87,3 +87,21 @@ func TestTie(t *testing.T) {
 		}
 	})
 }
+
+func TestRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := start(lease.NewGuard(func() algo.Instant { return 0 }, nil))
+		for _, next := range []algo.Instant{deadline, 2 * deadline, 2 * deadline, 3 * deadline} {
+			renewed, changes, closed := h.Renewed(), next != h.Until(), false
+			h.Extend(next, margin, 0)
+			select {
+			case <-renewed:
+				closed = true
+			default:
+			}
+			if closed != changes {
+				t.Errorf("the deadline has changed: %t; the channel is closed: %t", changes, closed)
+			}
+		}
+	})
+}

@@ -35,6 +35,7 @@ type Hold interface {
 // Lease has the methods that a Hold gets from the lease.Lease that it embeds.
 type Lease interface {
 	Deadline() time.Time
+	Renewed() <-chan struct{}
 	Err() error
 	End(cause error)
 	Context() context.Context

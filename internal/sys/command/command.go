@@ -67,6 +67,8 @@ type Hold interface {
 	// Deadline returns when the lease ends as far as it is renewed by now, by the
 	// monotonic clock; a later call may return a later time. Zero: there is no lease.
 	Deadline() time.Time
+	// Renewed returns a channel that is closed when the deadline next changes.
+	Renewed() <-chan struct{}
 	// TTL returns how long the lease lasts at most after a renewal. It may change. Zero: unknown.
 	TTL() time.Duration
 }

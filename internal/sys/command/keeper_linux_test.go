@@ -210,12 +210,11 @@ func TestKeeperStopped(t *testing.T) {
 	}
 }
 
-// TestKeeperTold: a keeper kills later than we would, and before the lease ends, also if
-// its timers run slow. It is told again long before, and not each time we look.
+// TestKeeperTold: a keeper kills later than we would, and before the lease ends.
+// It is told again long before, and not each time we look.
 func TestKeeperTold(t *testing.T) {
 	told, news := pipe(t)
-	slow := func(d time.Duration) time.Duration { return d - d/10 }
-	k := keeper{pid: 1, news: news, timer: slow}
+	k := keeper{pid: 1, news: news}
 	lines := json.NewDecoder(told)
 	for _, rest := range []time.Duration{10 * time.Second, time.Second, 100 * ms} {
 		before, now := monotonic(), time.Now()
@@ -227,7 +226,7 @@ func TestKeeperTold(t *testing.T) {
 		if err := lines.Decode(&got); err != nil {
 			t.Fatal(err)
 		}
-		if least, most := before-(after-before)+int64(slow(rest-margin)), after+int64(slow(rest)); got.Until < least || got.Until > most {
+		if least, most := before-(after-before)+int64(rest-margin), after+int64(rest-margin/2); got.Until < least || got.Until > most {
 			t.Errorf("%v are left, and it kills after %v", rest, time.Duration(got.Until-before))
 		}
 		if until := again.Sub(now); until > rest/2 || until < rest/5 {
@@ -248,6 +247,37 @@ func TestKeeperTold(t *testing.T) {
 	if err := lines.Decode(&got); err != nil || got.Until != 0 {
 		t.Errorf("without a lease: %+v, %v", got, err)
 	}
+}
+
+// The keeper kills in the last moments before its time, even if its timers run a tenth slow.
+func TestKeeperWait(t *testing.T) {
+	for _, rest := range []time.Duration{0, 3 * ms, 100 * ms, time.Second, time.Hour} {
+		now := int64(time.Minute)
+		j := job{Until: now + int64(rest)}
+		for j.wait(now) > 0 {
+			now += int64(j.wait(now)) * 10 / 9
+		}
+		if early := time.Duration(j.Until - now); early < 0 || early > 2*ms {
+			t.Errorf("with %v left, the keeper kills %v early", rest, early)
+		}
+	}
+}
+
+// A runner can stall at any time, so the keeper needs each deadline at once, however long the lease is.
+func TestKeeperHearsOfRenewal(t *testing.T) {
+	t.Parallel()
+	path := t.TempDir() + "/news"
+	r := startRun(t, []string{"COMMAND_TTL=1h", "COMMAND_NEWS=" + path}, "sleep", "1000")
+	for ttl := time.Hour; ttl <= 3*time.Hour; ttl += time.Hour {
+		eventually(t, "the keeper knows the deadline", func() bool {
+			var j job
+			news, _ := os.ReadFile(path)
+			return json.Unmarshal(news, &j) == nil && j.Group != 0 && time.Duration(j.Until-monotonic()) > ttl-time.Minute
+		})
+		r.order("extend")
+	}
+	r.signal(unix.SIGTERM)
+	r.wait()
 }
 
 // TestSlowTimers: the job ends with its lease, though the timers run at a quarter of the

@@ -21,7 +21,6 @@ import (
 // These fields are the runner's side. Without a keeper pid is 0, and nothing is told.
 type keeper struct {
 	args    []string
-	timer   func(time.Duration) time.Duration
 	pid     int
 	news    *os.File // the keeper's stdin; when it ends, the runner is gone
 	reports *os.File // the keeper's stdout
@@ -99,18 +98,17 @@ func (k *keeper) gone() {
 	k.pid, k.again = 0, time.Time{}
 }
 
-// tell tells the keeper when the lease ends, and says when to do so again: well
-// before it would kill everybody, though the lease was renewed.
+// tell tells the keeper when the lease ends, and returns when to repeat that even without a
+// renewal: the keeper's clock may stand still while the machine sleeps.
 func (k *keeper) tell(now, deadline time.Time, margin time.Duration) time.Time {
 	if k.pid == 0 || now.Before(k.again) {
 		return k.again
 	}
 	k.job.Until, k.again = 0, now.Add(time.Hour)
 	if !deadline.IsZero() {
-		// Its timers may be as slow as ours, and we come first.
 		from := monotonic() // A stall between the two readings can only make the keeper early.
 		rest := time.Until(deadline)
-		k.job.Until = from + int64(k.timer(rest-margin/2))
+		k.job.Until = from + int64(rest-margin/2) // The runner comes first.
 		k.again = now.Add(max(deadline.Sub(now)/3, killEvery))
 	}
 	line, _ := json.Marshal(k.job)
@@ -140,6 +138,18 @@ func (k *keeper) hasKilled() bool {
 	return k.killed
 }
 
+// lookEvery is the longest time for which a keeper sleeps.
+const lookEvery = 500 * time.Millisecond
+
+// wait returns how long the keeper may sleep, or 0 if the job must end now. Timers may run slower
+// than the clock, so the keeper approaches the end in steps.
+func (j job) wait(now int64) time.Duration {
+	if j.Until == 0 {
+		return lookEvery
+	}
+	return min(max(time.Duration(j.Until-now)/2, 0), lookEvery).Truncate(time.Millisecond)
+}
+
 // Keep is the keeper's process: a program calls it when it is started with
 // [Spec.Keeper]. It returns when the runner is gone, and the job with it; an error says
 // that no runner has started it.
@@ -152,13 +162,10 @@ func Keep() error {
 	var j job
 	buf := make([]byte, 4096)
 	for rest := []byte(nil); ; {
-		wait := -1
-		if j.Until != 0 {
-			wait = int(max(0, time.Duration(j.Until-monotonic())/time.Millisecond))
-		}
+		wait := j.wait(monotonic())
 		// What was told is read before the time is believed to be over.
-		n, err := unix.Poll([]unix.PollFd{{Fd: 0, Events: unix.POLLIN}}, wait)
-		if err == nil && n == 0 {
+		n, err := unix.Poll([]unix.PollFd{{Fd: 0, Events: unix.POLLIN}}, int(wait.Milliseconds()))
+		if err == nil && n == 0 && wait == 0 {
 			j.end(false)
 			j.Until, j.Group = 0, 0 // the number may become somebody else's
 		}

@@ -26,7 +26,11 @@ import (
 // process, so each run is one of its own.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 2 && os.Args[1] == "keeper" {
-		if err := Keep(); err != nil {
+		if path := os.Getenv("COMMAND_NEWS"); path != "" { // This keeper only shows what it has last heard.
+			for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+				_ = os.WriteFile(path, lines.Bytes(), 0o600)
+			}
+		} else if err := Keep(); err != nil {
 			panic(err)
 		}
 		os.Exit(0)
@@ -65,6 +69,7 @@ type leaseHold struct {
 	stays    bool
 	ends     time.Time // whatever is renewed; zero: never
 	heard    chan struct{}
+	renewed  chan struct{}
 	ctx      context.Context
 	end      context.CancelFunc
 }
@@ -74,6 +79,12 @@ func (h *leaseHold) Context() context.Context {
 		h.end()
 	}
 	return h.ctx
+}
+
+func (h *leaseHold) Renewed() <-chan struct{} {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.renewed
 }
 
 func (h *leaseHold) TTL() time.Duration { return 0 }
@@ -101,7 +112,7 @@ func (h *leaseHold) clock(now time.Time) time.Time {
 	return began.Add(now.Sub(began) * time.Duration(max(h.rate, 1)))
 }
 
-// obey does what the test says: "stay" to renew no more, "renew" to do so again,
+// obey does what the test says: "stay" to renew no more, "renew" to do so again, "extend" to add an hour,
 // "end" to end the hold, "cancel" to end the context of Run, "heard" when a warning was.
 func (h *leaseHold) obey(orders *os.File, cancel context.CancelFunc) {
 	for lines := bufio.NewScanner(orders); lines.Scan(); {
@@ -113,6 +124,10 @@ func (h *leaseHold) obey(orders *os.File, cancel context.CancelFunc) {
 		case "renew":
 			h.stays = false
 			h.deadline = h.clock(time.Now()).Add(h.ttl)
+		case "extend":
+			h.ttl += time.Hour
+			close(h.renewed)
+			h.renewed = make(chan struct{})
 		case "end":
 			h.end()
 		case "heard":
@@ -132,7 +147,7 @@ func roleRun() int {
 	if err != nil {
 		after = 10 * time.Second
 	}
-	hold := &leaseHold{ttl: ttl, heard: make(chan struct{})}
+	hold := &leaseHold{ttl: ttl, heard: make(chan struct{}), renewed: make(chan struct{})}
 	hold.rate, _ = strconv.Atoi(os.Getenv("COMMAND_RATE"))
 	if ends, err := time.ParseDuration(os.Getenv("COMMAND_ENDS")); err == nil {
 		hold.ends = time.Now().Add(ends)

@@ -25,6 +25,7 @@ const supported = true
 type runner struct {
 	spec     Spec
 	hold     Hold
+	renewed  <-chan struct{} // closed if the keeper has an outdated deadline
 	watch    watch
 	signals  chan os.Signal
 	children chan os.Signal // SIGCHLD, apart: a hundred of them must not crowd out an interrupt
@@ -69,9 +70,9 @@ type runner struct {
 // SIGTERM. Each of env is NAME=VALUE and replaces what the environment has.
 func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	r := &runner{
-		spec: c.spec, hold: hold, watch: watch{killAfter: c.spec.KillAfter},
+		spec: c.spec, hold: hold, renewed: hold.Renewed(), watch: watch{killAfter: c.spec.KillAfter},
 		signals: make(chan os.Signal, 64), children: make(chan os.Signal, 1), killed: make(map[int]bool), passed: make(map[syscall.Signal]bool),
-		keeper: keeper{args: c.spec.Keeper, timer: c.spec.Timer},
+		keeper: keeper{args: c.spec.Keeper},
 	}
 	r.look(time.Now()) // The keeper's margin depends on what the watch has seen.
 	r.listen()
@@ -268,6 +269,8 @@ func (r *runner) loop(ctx context.Context) {
 			r.handle(unix.SIGTERM)
 		case <-holdDone:
 			holdDone = nil
+		case <-r.renewed:
+			r.renewed, r.keeper.again = r.hold.Renewed(), time.Time{}
 		case <-timer.C:
 		}
 	}

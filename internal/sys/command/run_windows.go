@@ -23,6 +23,7 @@ const leftEvery = 20 * time.Millisecond
 type runner struct {
 	spec     Spec
 	hold     Hold
+	renewed  <-chan struct{} // closed if the keeper has an outdated deadline
 	watch    watch
 	job      job
 	keeper   *keeper
@@ -117,6 +118,7 @@ func (r *runner) warn(text string) {
 // follow notes whether the hold is lost, and otherwise tells the keeper how long the lease lasts. It
 // returns when to do so again.
 func (r *runner) follow(now time.Time) time.Time {
+	r.renewed = r.hold.Renewed()
 	deadline := r.hold.Deadline()
 	r.watch.ttl = r.hold.TTL()
 	o, wake := r.watch.look(now, deadline, r.hold.Context().Err() != nil)
@@ -128,7 +130,7 @@ func (r *runner) follow(now time.Time) time.Time {
 		return time.Time{}
 	}
 	rest := time.Until(deadline)
-	r.keeper.tell(r.spec.Timer(rest - r.watch.margin()/2))
+	r.keeper.tell(rest - r.watch.margin()/2) // Its timer runs at the rate of the clock of leases.
 	return earlier(wake, now.Add(max(rest/3, killEvery)))
 }
 
@@ -151,6 +153,7 @@ func (r *runner) loop(ctx context.Context, exit <-chan uint32) {
 			if keeperGone, r.unkept = nil, true; !r.keeper.due() {
 				r.warn("the command was killed, because its keeper has ended")
 			}
+		case <-r.renewed:
 		case <-timer.C:
 		}
 		now := time.Now()

@@ -1,4 +1,4 @@
-//go:build unix && !aix && !solaris && !netbsd
+//go:build dragonfly || freebsd || openbsd
 
 package command
 
