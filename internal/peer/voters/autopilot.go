@@ -52,7 +52,7 @@ func (a *autopilot) next(s *Survey, now time.Time) (step *Step, reason string, w
 // readyFor reports whether a move can be proposed. A voter that has only just connected may reach a
 // member that seems absent, so every voter has to announce its presence first.
 func (s *Survey) readyFor(m move) bool {
-	silent := func(name algo.PeerName) bool { return !s.Peers[name].Announced }
+	silent := func(name algo.PeerName) bool { return !s.Peers[name].Announced && !s.Peers[name].Older }
 	return s.unsettled(Step{}) == "" && (m.spare == "" || s.settled(m.spare)) && !slices.ContainsFunc(s.working(), silent)
 }
 

@@ -122,12 +122,23 @@ func TestAutopilot(t *testing.T) {
 		"a b c d; ab=x c=y d=z leaving=c": "",
 
 		"a b c d?; leaving=a":      "",
-		"a b c- d?; leaving=a":     "0s: a b c? d?",
+		"a b c- d?; leaving=a":     "0s: a b c d",
+		"a b c- d; leaving=a":      "0s: a b c? d",
+		"a b c* d?; leaving=a":     "0s: a b c d",
+		"a b c- d?; leaving=ab":    "",
+		"a b c- d; leaving=ab":     "0s: a b c? d",
+		"a b c- d; leaving=a off":  "",
 		"a b d?; leaving=a":        "0s: a b d",
 		"a b c-; leaving=a":        "",
 		"a b c- d?; leaving=ad":    "",
 		"a b c- d?; leaving=a off": "",
 		"a b c d- e-; leaving=a":   "10m0s: a b c d? e",
+
+		"a b c- d? e?; leaving=a":            "0s: a b c d e?",
+		"a b c- d? e?; leaving=a older=de":   "0s: a b c d e?",
+		"a b c- d e?; leaving=a older=de":    "0s: a b c? d e?",
+		"a b c d? e?; leaving=a a/c b/c a/e": "", // With b and c, e has a majority that outlasts a.
+		"a b? c?; leaving=a b/c":             "",
 
 		"a b c- d?; older=b": "",
 		"a b c- d?; older=d": "10m1s: a b c? d?",

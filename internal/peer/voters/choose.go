@@ -25,12 +25,14 @@ type move struct {
 	spare  algo.PeerName // It is to get a vote, now or next. It may be empty.
 	reason string
 	broken [2]algo.PeerName // the link that holds the move back, if one does
+	// handsOver marks the first step of a hand-over, whose alternative is that this peer stops at once.
+	handsOver bool
 }
 
 // choose returns the first wanted move that does no harm, and the first one before it that a broken
 // link holds back. Either may be zero.
 func (s *Survey) choose() (chosen, held move) {
-	if !s.decides() {
+	if !s.changesVotes() {
 		return move{}, move{}
 	}
 	for _, m := range s.moves() {
@@ -54,6 +56,9 @@ func (s *Survey) changesVotes() bool { return s.PinsKeys() && s.votes() && s.cha
 
 // moves lists the moves that are wanted, most urgent first.
 func (s *Survey) moves() (list []move) {
+	if !s.decides() { // The first step of a hand-over may have given a vote to an older release.
+		return s.endHandOver()
+	}
 	n, want, spares := len(s.Voters()), s.wanted(), s.successors()
 	// Only the members of a cluster with one voter probe, so only there does the harm depend on the spare.
 	for i := 0; n < want && i < len(spares) && (i == 0 || n == 1); i++ {

@@ -53,6 +53,7 @@ type fleet struct {
 	cuts     map[[2]algo.PeerName]bool
 	config   algo.Configuration // the latest version
 	names    int
+	stepped  func(by *machine) // is called after each automatic step; may be nil
 
 	disturbed time.Time // when something other than an autopilot last changed the fleet
 	steps     int       // automatic ones since then
@@ -312,8 +313,10 @@ func (f *fleet) propose(by *machine, step *Step, reason string) {
 	if step == nil {
 		return
 	}
+	// A voter that hands over would stop at once otherwise, so no majority can count on it.
+	stays := func(v *machine) bool { return v != by || by.departure == nil || len(by.config.Voters()) == 1 }
 	for _, m := range f.machines {
-		if _, member := by.config.Member(m.name); member && f.majority(m, by.config, anyMachine) && !f.majority(m, step.Next, anyMachine) {
+		if _, member := by.config.Member(m.name); member && f.majority(m, by.config, stays) && !f.majority(m, step.Next, anyMachine) {
 			f.fail("%s proposes that %s (%s), which costs %s its majority", by.name, step.Text, reason, m.name)
 		}
 	}
@@ -332,6 +335,9 @@ func (f *fleet) propose(by *machine, step *Step, reason string) {
 		f.counts["automatic steps"]++
 		if f.steps++; f.steps > 20 || f.now.Sub(f.disturbed) > quietTime {
 			f.fail("votes keep changing in a quiet fleet: %s, because %s", step.Text, reason)
+		}
+		if f.stepped != nil {
+			f.stepped(by)
 		}
 	})
 }

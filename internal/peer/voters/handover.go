@@ -1,6 +1,7 @@
 package voters
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -60,11 +61,17 @@ func (c *Cluster) HandOver() {
 	_ = c.await(ctx, func(s *Survey) bool { return !s.delaysStop(d.version) })
 }
 
-// awaitsNews reports whether this peer is needed for a majority, and misses a voter that another
-// still claims to reach. That voter may have stopped a moment ago, and a spare could take its vote.
+// awaitsNews reports whether this peer is needed for a majority, and misses a member that another
+// voter still claims to reach. That member may have stopped a moment ago, and a step may then help.
 func (s *Survey) awaitsNews() bool {
-	disputed := len(s.votersThatAre(view.MemberDown)) > len(s.absentVoters())
-	return disputed && s.decides() && 2*len(s.staying()) <= len(s.Voters()) && len(s.spares()) > 0
+	running := s.running()
+	disputed := slices.ContainsFunc(s.Members, func(m algo.Member) bool { return running[m.Name] && !s.Peers[m.Name].Up })
+	return disputed && s.decides() && s.indispensable() && (len(s.spares()) > 0 || len(s.Voters())%2 == 0)
+}
+
+// indispensable reports whether this peer is leaving, and the voters that stay are no majority.
+func (s *Survey) indispensable() bool {
+	return s.Peers[s.Self].Leaving && 2*len(s.staying()) <= len(s.Voters())
 }
 
 // delaysStop reports whether this peer, which has been leaving since a version, has a step to take,
@@ -78,28 +85,52 @@ func (s *Survey) delaysStop(since uint64) bool {
 // handOver returns the moves of a voter that is leaving, given those that fill vacant votes. It has
 // none while the others are a majority, so a reboot changes nothing.
 //
-// An absent voter loses its vote at once if a spare can take it. Without a spare only dead voters do,
-// and only if the rest is then a majority.
+// This peer may be killed after any step, so a spare gets a vote before an absent voter loses one:
+// abc, abcd, bcd. Each of these survives the loss of any one machine, which bc would not. Without a
+// spare only dead and wiped voters lose their votes, and only if the rest is then a majority.
 func (s *Survey) handOver(votes []move, spares []algo.PeerName) []move {
-	n, rest := len(s.Voters()), len(s.staying())
-	if 2*rest > n {
+	n, rest, gone := len(s.Voters()), len(s.staying()), s.goneVoters()
+	switch ttl := time.Duration(s.TTL); {
+	case !s.indispensable():
+		return nil
+	case n%2 == 0:
+		return append(votes, s.endHandOver()...)
+	case s.ReplaceAfter == 0, len(gone) == 0, s.StopsIn < ttl+ttl/100+2*leavingTurn: // The second step comes a TTL later.
+		return votes
+	case len(spares) > 0 && 2*(rest+1) > n:
+		return append(votes, move{action: view.StepVote, member: spares[0], spare: spares[0], handsOver: true, reason: s.stopsWithout(gone[0])})
+	}
+	gone = slices.DeleteFunc(gone, func(name algo.PeerName) bool { return !s.Peers[name].Up && !s.Dead(name) })
+	if rest < 2 || 2*rest <= n-len(gone) {
+		return votes
+	}
+	return append(votes, s.dismiss(gone)...)
+}
+
+// endHandOver returns the moves by which a voter that is leaving makes an even number of voters odd.
+// Every majority before such a move includes a majority after it.
+func (s *Survey) endHandOver() []move {
+	if !s.indispensable() || len(s.Voters())%2 == 1 || s.ReplaceAfter == 0 {
 		return nil
 	}
-	// The spare gets the vote a TTL later. Without time for that, the absent voter is the better hope.
-	ttl := time.Duration(s.TTL)
-	if s.ReplaceAfter == 0 || s.StopsIn < ttl+ttl/100+2*leavingTurn {
-		return votes
+	return s.dismiss(s.goneVoters())
+}
+
+// goneVoters lists the voters that are wiped, and then the absent ones, longest absence first.
+func (s *Survey) goneVoters() []algo.PeerName {
+	absent := s.absentVoters()
+	slices.SortStableFunc(absent, func(a, b algo.PeerName) int { return cmp.Compare(s.Peers[b].Absent, s.Peers[a].Absent) })
+	return append(s.votersThatAre(view.MemberWiped), absent...)
+}
+
+// dismiss returns a move for each of the voters, which takes its vote.
+func (s *Survey) dismiss(voters []algo.PeerName) (list []move) {
+	for _, name := range voters {
+		list = append(list, move{action: view.StepRemove, member: name, reason: s.stopsWithout(name)})
 	}
-	gone, spare := slices.Concat(s.votersThatAre(view.MemberWiped), s.absentVoters()), s.firstPresent(spares, 0)
-	if spare == "" {
-		gone = slices.DeleteFunc(gone, func(name algo.PeerName) bool { return !s.Peers[name].Up && !s.Dead(name) })
-	}
-	if spare == "" && (rest < 2 || 2*rest <= n-len(gone)) {
-		return votes
-	}
-	for _, name := range gone {
-		reason := fmt.Sprintf("%s is stopping, and %s is missing", s.Self, name)
-		votes = append(votes, move{action: view.StepRemove, member: name, spare: spare, reason: reason})
-	}
-	return votes
+	return list
+}
+
+func (s *Survey) stopsWithout(voter algo.PeerName) string {
+	return fmt.Sprintf("%s is stopping, and %s is missing", s.Self, voter)
 }

@@ -34,10 +34,15 @@ func (s *Survey) harm(m move) (broken [2]algo.PeerName) {
 	for _, member := range s.Members {
 		name := member.Name
 		mayReach := func(voter algo.PeerName) bool { linked, known := s.Linked(name, voter); return linked || !known }
+		// A majority that needs this peer is about to end anyway. An older member never says whether it
+		// reaches the absent voter, and must not prevent every hand-over.
+		keeps := func(voter algo.PeerName) bool {
+			return mayReach(voter) && !(m.handsOver && (voter == s.Self || s.Peers[name].Older && !running[voter]))
+		}
 		// An older member does not probe. Unless the spare probes it, it would keep the cluster at one voter for ever.
 		trusted := len(before) == 1 && s.Peers[name].Older && (s.Peers[m.member].Older || !slices.Contains(s.probed(), name))
 		reaches := func(voter algo.PeerName) bool { linked, _ := s.Linked(name, voter); return linked || trusted }
-		if running[name] && majority(before, mayReach) && !majority(after, reaches) {
+		if running[name] && majority(before, keeps) && !majority(after, reaches) {
 			// A link to a voter that runs is the one to repair, if there is such a link.
 			others := slices.DeleteFunc(slices.Clone(after), func(v algo.PeerName) bool { return !running[v] })
 			return [2]algo.PeerName{name, cmp.Or(s.firstUnlinked(name, others), s.firstUnlinked(name, slices.Concat(after, wiped)))}

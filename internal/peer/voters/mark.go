@@ -64,7 +64,9 @@ func (c *Cluster) proposeMark(ctx context.Context, by audit.Author) error {
 	case err == nil:
 		c.awaitSpread(ctx)
 	case s.undecided(): // That version comes first, and may need a member that is down.
-		_ = c.await(limited, func(now *Survey) bool { return now.Version != s.Version || !slices.Equal(now.connected(), s.connected()) })
+		_ = c.await(limited, func(now *Survey) bool {
+			return now.Version != s.Version || !slices.Equal(now.connected(), s.connected())
+		})
 	case limited.Err() == nil:
 		return err
 	}

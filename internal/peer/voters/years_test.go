@@ -36,7 +36,7 @@ func TestTenYears(t *testing.T) {
 				f.haveBadDay()
 			}
 			t.Log(f.counts)
-			if len(c.sites) > 3 && (f.counts["rival proposals"] == 0 || f.counts["held back"] == 0) {
+			if len(c.sites) > 3 && (f.counts["rival proposals"] == 0 || f.counts["held back"] == 0 || f.counts["kills between steps"] == 0) {
 				t.Error("the history was too easy")
 			}
 		})
@@ -70,13 +70,8 @@ func (f *fleet) maintain() {
 	switch version := f.config.Version; f.rng.IntN(12) {
 	case 0:
 		f.renew()
-	case 1: // Everything is switched off, one machine after the other.
-		for _, m := range f.machines {
-			f.stop(m, nil)
-			f.run(f.between(time.Millisecond, time.Minute))
-		}
-		f.run(time.Hour)
-		f.repair()
+	case 1, 2:
+		f.switchOff()
 	default:
 		m := f.pick()
 		f.shutDown(m)
@@ -87,6 +82,47 @@ func (f *fleet) maintain() {
 		}
 		f.counts["reboots"]++
 	}
+}
+
+// killBetweenSteps kills a machine after every other automatic step, before the next one can follow.
+// Half of the victims are the proposers. Calling stop ends that.
+func (f *fleet) killBetweenSteps() (stop func()) {
+	f.stepped = func(by *machine) {
+		if victim := []*machine{by, f.pick(), nil, nil}[f.rng.IntN(4)]; victim != nil {
+			f.after(f.between(time.Millisecond, fleetTTL), func() { f.crash(victim) })
+			f.counts["kills between steps"]++
+		}
+	}
+	return func() {
+		f.stepped = nil
+		f.run(fleetTTL)
+	}
+}
+
+// switchOff shuts down one machine after the other. Afterwards, the fleet must be able to do without
+// as many machines as before.
+func (f *fleet) switchOff() {
+	survives, stop := f.survey(f.machines[0], f.presences()).Health().Survives, f.killBetweenSteps()
+	for _, i := range f.rng.Perm(len(f.machines)) {
+		f.stop(f.machines[i], nil)
+		f.run(f.between(100*time.Millisecond, time.Minute))
+	}
+	f.run(time.Hour)
+	stop()
+	voters := f.config.Voters()
+	f.rng.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
+	for _, m := range f.machines {
+		if !slices.Contains(voters[:survives], m.name) {
+			f.start(m)
+		}
+	}
+	f.run(time.Minute)
+	for _, m := range f.machines {
+		if m.up && !f.majority(m, m.config, anyMachine) {
+			f.fail("after a shutdown of all machines, %s has no majority without %s", m.name, voters[:survives])
+		}
+	}
+	f.repair()
 }
 
 // renew lets new machines join, and then shuts down all the old ones.
@@ -110,6 +146,7 @@ func (f *fleet) renew() {
 // haveBadDay lets up to five faults overlap, and then repairs all of them.
 func (f *fleet) haveBadDay() {
 	var dead []*machine
+	stop := f.killBetweenSteps()
 	for range 1 + f.rng.IntN(5) {
 		switch m, other := f.pick(), f.pick(); f.rng.IntN(16) {
 		case 0:
@@ -132,6 +169,7 @@ func (f *fleet) haveBadDay() {
 		f.run(f.between(time.Second, 4*time.Hour))
 		f.checkQuiet()
 	}
+	stop()
 	for _, m := range dead {
 		f.create(m.site, m.noVote)
 	}
