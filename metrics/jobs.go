@@ -18,13 +18,13 @@ import (
 // "job" for itself.
 var (
 	jobsKnown    = prometheus.NewDesc("conch_jobs_known", "1 if the state of all jobs is known, else 0. If too few voters answer, the other metrics of jobs are absent.", nil, nil)
-	jobState     = prometheus.NewDesc("conch_job_state", "1 for the state that the job is in: paused, hung, failed, overdue, running or ok. For the lock \"other\", the number of jobs in each state.", []string{"lock", "state"}, nil)
+	jobState     = prometheus.NewDesc("conch_job_state", "1 for the state that the job is in: paused, hung, failed, overdue, unknown, running or ok. For the lock \"other\", the number of jobs in each state.", []string{"lock", "state"}, nil)
 	jobFailures  = prometheus.NewDesc("conch_job_consecutive_failures", "How many runs of the job have failed since its last success.", []string{"lock"}, nil)
 	jobFailedAt  = prometheus.NewDesc("conch_job_last_failure_timestamp_seconds", "When the last failed run of the job began, in seconds since 1970. The labels say where it ran, and its exit code if it has one.", []string{"lock", "host", "exit_code"}, nil)
 	jobPausedAt  = prometheus.NewDesc("conch_job_paused_timestamp_seconds", "When the pause of a paused job began, in seconds since 1970. The label by names its author.", []string{"lock", "by"}, nil)
 	jobOverlong  = prometheus.NewDesc("conch_job_pause_overlong", "1 if the job has been paused for seven days without an end, else 0. For the lock \"other\", the number of such jobs.", []string{"lock"}, nil)
 	jobOverdue   = prometheus.NewDesc("conch_job_overdue", "1 if the job is overdue, else 0. For the lock \"other\", the number of such jobs.", []string{"lock"}, nil)
-	jobFailing   = prometheus.NewDesc("conch_job_failing", "1 if the last run of the job has failed and the job is not paused, else 0. For the lock \"other\", the number of such jobs.", []string{"lock"}, nil)
+	jobFailing   = prometheus.NewDesc("conch_job_failing", "1 if the last run of the job has failed or a --once key has no attempts left, and the job is not paused, else 0. For the lock \"other\", the number of such jobs.", []string{"lock"}, nil)
 	jobMissed    = prometheus.NewDesc("conch_job_missed_runs", "How many scheduled times or periods of the job have passed without a success, since the oldest of its last 100 runs.", []string{"lock"}, nil)
 	jobMissedAt  = prometheus.NewDesc("conch_job_last_missed_timestamp_seconds", "The latest scheduled time or start of a period that the job has missed, in seconds since 1970, or 0.", []string{"lock"}, nil)
 	jobNext      = prometheus.NewDesc("conch_job_next_run_timestamp_seconds", "The next scheduled time of the job, or when its next period begins, in seconds since 1970.", []string{"lock"}, nil)
@@ -130,14 +130,16 @@ func otherJobs(list []*view.Job) []prometheus.Metric {
 		newGauge(jobMissed, missed, Other), newGauge(jobMissedAt, missedAt, Other), newGauge(jobFailedAt, failedAt, Other, "", ""),
 		newGauge(jobPausedAt, pausedAt, Other, ""), newGauge(jobOverlong, overlong, Other),
 	}
-	for _, s := range []view.JobState{view.JobPaused, view.JobHung, view.JobFailed, view.JobOverdue, view.JobRunning, view.JobOK} {
+	for _, s := range []view.JobState{view.JobPaused, view.JobHung, view.JobFailed, view.JobOverdue, view.JobUnknown, view.JobRunning, view.JobOK} {
 		metrics = append(metrics, newGauge(jobState, states[s], Other, string(s)))
 	}
 	return metrics
 }
 
 // failing is 1 for a job whose failure is a reason for an alert.
-func failing(j *view.Job) float64 { return number(j.Failing && j.State.Alarming()) }
+func failing(j *view.Job) float64 {
+	return number((j.Failing || j.ExhaustedKeys > 0) && j.State.Alarming())
+}
 
 // failures returns how many runs of a job have failed since its last success.
 func failures(j *view.Job) float64 {

@@ -43,6 +43,20 @@ type Job struct {
 	AttemptsUsed int `json:"attempts_used,omitempty"`
 	// Unchecked is a recent run by a client of an earlier release, which has ignored a pause or Attempts.
 	Unchecked *Run `json:"unchecked,omitempty"`
+	// Unknown takes the place of Running if the peers that answer cannot tell whether the run goes on.
+	Unknown *Run `json:"unknown,omitempty"`
+	// ExhaustedKeys counts the keys of Once that have failed and have no attempts left, and ExhaustedKey
+	// is the latest of them. The job stays failed until each has succeeded or is forgotten.
+	ExhaustedKeys int    `json:"exhausted_keys,omitempty"`
+	ExhaustedKey  string `json:"exhausted_key,omitempty"`
+}
+
+// NextRun returns Next, or the zero time if a pause makes the job skip that start.
+func (j *Job) NextRun() time.Time {
+	if p := j.Pause; p != nil && (p.Until.IsZero() || j.Next.Before(p.Until)) {
+		return time.Time{}
+	}
+	return j.Next
 }
 
 // JobState says in one word how a job is doing.
@@ -52,8 +66,9 @@ type JobState string
 const (
 	JobPaused  JobState = "paused"  // Its starts are skipped.
 	JobHung    JobState = "hung"    // A run has lasted so long that a later one is overdue.
-	JobFailed  JobState = "failed"  // No run has succeeded since the last failure.
+	JobFailed  JobState = "failed"  // No run has succeeded since the last failure, or a key has no attempts left.
 	JobOverdue JobState = "overdue" // A run should have succeeded by now.
+	JobUnknown JobState = "unknown" // A run has begun, and may be running or dead.
 	JobRunning JobState = "running"
 	JobOK      JobState = "ok"
 )
@@ -65,10 +80,12 @@ func StateOf(j *Job) JobState {
 		return JobPaused
 	case j.Overdue && j.Running != nil && j.Running.At.Before(j.Due):
 		return JobHung
-	case j.Failing:
+	case j.Failing, j.ExhaustedKeys > 0:
 		return JobFailed
 	case j.Overdue:
 		return JobOverdue
+	case j.Unknown != nil:
+		return JobUnknown
 	case j.Running != nil:
 		return JobRunning
 	}
@@ -98,4 +115,10 @@ type Failure struct {
 	Error    string    `json:"error"`
 	Count    int       `json:"count"` // how many runs in a row have failed, with this one
 	Since    time.Time `json:"since"` // when the first of these began
+}
+
+// End returns when the run failed. That is not known of a run that has left no result, and the time is
+// then that of its start.
+func (f *Failure) End() (t time.Time, known bool) {
+	return f.At.Add(f.Took), f.Took > 0 || f.ExitCode != 0
 }

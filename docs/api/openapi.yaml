@@ -469,7 +469,7 @@ paths:
     post:
       operationId: Records.PauseJob
       tags: [conch.v1.Records]
-      description: "PauseJob makes every machine skip the starts of a job. It replaces an earlier pause. The errors\nare those of Forget."
+      description: "PauseJob makes every machine skip the starts of a job. It replaces an earlier pause. If the lock\nis held, the pause is stored at once through the holder, and stands even if the wait for the lock\nthen fails. The errors are those of Forget."
       requestBody:
         required: true
         content:
@@ -910,7 +910,7 @@ components:
           type: integer
           format: uint32
         key:
-          description: "Periods that begin at the same time of day in different zones have the same fingerprint, so the key\ntells them apart. Without one, the count is for all keys with the fingerprint."
+          description: "Periods that begin at the same time of day in different zones have the same fingerprint, so the key\ntells them apart. Without one, the count is for all keys with the fingerprint. A key that is no\nperiod is stored so that it can be reported when it has no attempts left."
           type: string
     Schedule:
       type: object
@@ -1079,7 +1079,7 @@ components:
           description: "why due and overdue may be wrong, for people"
           type: string
         state:
-          description: "\"paused\", \"hung\", \"failed\", \"overdue\", \"running\" or \"ok\"; older peers leave it empty"
+          description: "\"paused\", \"hung\", \"failed\", \"overdue\", \"unknown\", \"running\" or \"ok\"; older peers leave it empty"
           type: string
         pause:
           description: "if one is in force"
@@ -1095,6 +1095,55 @@ components:
         unchecked:
           description: "a recent run whose client has ignored the pause or the limit"
           $ref: "#/components/schemas/Run"
+        unknown:
+          description: "a run without a result, if the peers that answer cannot tell whether it goes on"
+          $ref: "#/components/schemas/Run"
+        exhaustedKeys:
+          description: "how many keys that are no periods have failed, and have no attempts left"
+          type: integer
+          format: uint32
+        exhaustedKey:
+          description: "the latest of them"
+          type: string
+    History:
+      type: object
+      description: "History lists what a lock remembers about the runs of its job."
+      properties:
+        runs:
+          description: "oldest first"
+          type: array
+          items:
+            $ref: "#/components/schemas/HistoryEntry"
+        exhausted:
+          description: "the keys that Job.exhausted_keys counts, oldest first"
+          type: array
+          items:
+            type: string
+    HistoryEntry:
+      type: object
+      description: "HistoryEntry is a run, or a gap: one or more scheduled times in a row that have no success."
+      properties:
+        run:
+          description: "A gap has only key and at, which are those of its first time."
+          $ref: "#/components/schemas/Run"
+        result:
+          description: "\"succeeded\", \"failed\", \"running\", \"unknown\", or \"no success\" for a gap"
+          type: string
+        exitCode:
+          description: "of a failure that has one"
+          type: integer
+          format: int32
+        error:
+          description: "of a failure"
+          type: string
+        count:
+          description: "the times of a gap, up to 1000; for a failure, how many runs in a row have failed"
+          type: integer
+          format: uint32
+        last:
+          description: "the last time of a gap"
+          type: string
+          format: date-time
     GetPeersRequest:
       type: object
       properties:
@@ -1757,6 +1806,16 @@ components:
           description: "See SetNoteRequest. Without it, a late copy of this call can use up an attempt."
           type: string
           format: uint64
+        now:
+          description: "With these, the peer can warn of a wrong clock or time zone. It assumes its own if they are absent.\nthe caller's time when it sends this call"
+          type: string
+          format: date-time
+        utcOffset:
+          description: "by how much the caller's local time was ahead of UTC at run.at"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
     BeginResponse:
       type: object
       properties:
@@ -2175,6 +2234,9 @@ components:
         after:
           description: "the next of the previous response"
           type: string
+        history:
+          description: "The prefix is the whole name of one job, and the response has its history."
+          type: boolean
     ListJobsResponse:
       type: object
       properties:
@@ -2204,6 +2266,9 @@ components:
         stale:
           description: "Too few voters have answered, so the listed jobs may be out of date."
           type: boolean
+        history:
+          description: "if it was asked for, unless the peer is too old"
+          $ref: "#/components/schemas/History"
     Author:
       type: object
       description: "Author says who makes a call, for the audit log."
@@ -2264,11 +2329,17 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        noWait:
+          description: "Answer as soon as the pause is stored, even if the lock is still held."
+          type: boolean
     PauseJobResponse:
       type: object
       properties:
         known:
           description: "the lock has a record of a run; the job is paused either way"
+          type: boolean
+        held:
+          description: "with no_wait: the pause was stored through a holder, whose run may go on"
           type: boolean
     ResumeJobRequest:
       type: object

@@ -23,6 +23,7 @@ import (
 type editor interface {
 	conch.Locks
 	Jobs(context.Context, string) (view.Jobs, error)
+	History(context.Context, string) (view.History, error)
 	Forget(context.Context, string, conch.Token, string, conch.Request) (bool, error)
 	PauseJob(context.Context, string, conch.Token, time.Duration, conch.Request) (bool, error)
 	ResumeJob(context.Context, string, conch.Token, conch.Request) (bool, error)

@@ -30,6 +30,7 @@ const listTime = time.Minute
 type jobsOptions struct {
 	viewOptions
 	check   bool
+	runs    bool
 	ifEmpty error // If it is set, it takes the place of an empty list.
 }
 
@@ -45,28 +46,33 @@ func Jobs() *cobra.Command {
 			"applies:\n\n" +
 			"  paused   its starts are skipped, until conch jobs resume\n" +
 			"  hung     a run has lasted so long that the next one is overdue\n" +
-			"  failed   no run has succeeded since the last failure\n" +
+			"  failed   no run has succeeded since the last failure, or a --once key has no attempts left\n" +
 			"  overdue  it has not succeeded within --grace, or for a whole period of --every\n" +
+			"  unknown  a run has begun, and the peers that know whether it goes on do not answer\n" +
 			"  running  a run is in progress\n" +
 			"  ok       none of these\n\n" +
+			"With --runs, list the runs of the job whose whole name is PREFIX: its last 100 successes, its\n" +
+			"latest failure, and the scheduled times without a success. The exit code is 1 if there is no\n" +
+			"such job.\n\n" +
 			"Conch stores neither a job's command nor its output. Look for both on the machine that ran\n" +
 			"the job: in the crontab and cron's mail, or in the journal. To run a job again, use\n" +
 			"conch lock --rerun.\n\n" +
 			"With --check, the exit code is 1 if a job is hung, failed or overdue, or if no job begins\n" +
 			"with PREFIX. Standard error then says what to do. The exit code is 2 if the list may be\n" +
 			"incomplete, because too few voters answer. It is 69 if no peer answers.",
-		Example: "  conch jobs\n  conch jobs billing/ --json\n  conch jobs --check",
+		Example: "  conch jobs\n  conch jobs billing/ --json\n  conch jobs report --runs\n  conch jobs --check",
 		Args: cobra.MatchAll(pointToRerun, exit.ArgsUpTo(1), func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				o.lock = args[0]
 			}
 			return algo.CheckText("the prefix", o.lock)
-		}),
+		}, o.checkRuns),
 		RunE: o.local.Asking(o.runJobs),
 	}
 	o.local.Add(cmd)
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
 	cmd.Flags().BoolVar(&o.check, "check", false, "exit with 1 if a job is hung, failed or overdue, for monitoring")
+	cmd.Flags().BoolVar(&o.runs, "runs", false, "list the runs of one job")
 	cmd.AddCommand(pauseCommand(), resumeCommand(), forgetCommand())
 	return cmd
 }
@@ -82,6 +88,9 @@ func pointToRerun(_ *cobra.Command, args []string) error {
 func (o *jobsOptions) runJobs(cmd *cobra.Command, c *client.Client) error {
 	ctx, cancel := context.WithTimeoutCause(cmd.Context(), listTime, lateError(listTime))
 	defer cancel()
+	if o.runs {
+		return o.listRuns(ctx, cmd, c)
+	}
 	list, err := c.Jobs(ctx, o.lock)
 	if err != nil {
 		if o.check { // Code 1 would say that a job is in trouble.
@@ -179,9 +188,9 @@ func forgetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "forget NAME [KEY]",
 		Short: "Forget a run of a job, or its whole record",
-		Long: "Forget that the run with KEY has succeeded, so that it can run again. conch why NAME lists\n" +
-			"the keys. Without KEY, remove the whole record of the job: conch jobs no longer lists it, and\n" +
-			"the voters free its storage. Both reset the count of --attempts. The lock's note and a\n" +
+		Long: "Forget that the run with KEY has succeeded, so that it can run again. conch jobs NAME --runs\n" +
+			"lists the keys. Without KEY, remove the whole record of the job: conch jobs no longer lists it,\n" +
+			"and the voters free its storage. Both reset the count of --attempts. The lock's note and a\n" +
 			"pause stay. To run a job again right now, use conch lock --rerun instead.\n\n" + editHelp +
 			"It is 1 if there was nothing to forget.",
 		Example: "  conch jobs forget invoices 2026-12 --reason 'the prices were wrong'",

@@ -97,7 +97,11 @@ func WhyJob(out io.Writer, list *view.Jobs) {
 			if f.Count > 1 {
 				title = fmt.Sprintf("last of %d failed runs in a row", f.Count)
 			}
-			fmt.Fprintf(out, "%s:\n  %s  %s ago  took %s  by %s: %s\n", title, Text(f.Key), Age(list.At.Sub(f.At)), Precise(f.Took), Text(f.By), Text(f.Error))
+			when := failedAgo(f, list.At)
+			if _, known := f.End(); known {
+				when += "  took " + Precise(f.Took)
+			}
+			fmt.Fprintf(out, "%s:\n  %s  %s  by %s: %s\n", title, Text(f.Key), when, Text(f.By), Text(f.Error))
 		}
 		fmt.Fprintf(out, "state of the job: %s\n", jobState(j, list.At))
 	}
@@ -122,7 +126,7 @@ func jobRemarks(out io.Writer, list *view.Jobs) {
 func jobState(j *view.Job, at time.Time) string {
 	text := Text(string(j.State))
 	switch {
-	case j.State == view.JobFailed && j.Failure != nil && j.Failure.Count > 1:
+	case j.State == view.JobFailed && j.Failing && j.Failure != nil && j.Failure.Count > 1:
 		text += fmt.Sprintf(" %d times", j.Failure.Count)
 	case j.State == view.JobOverdue:
 		text += " by " + Age(at.Sub(j.Due))
@@ -154,6 +158,9 @@ func nextAndMissed(j *view.Job, at time.Time) string {
 	if j.Missed > 0 {
 		missed += fmt.Sprintf(", last %s ago", Age(at.Sub(j.LastMissed)))
 	}
+	if j.NextRun().IsZero() {
+		return "-\t" + missed
+	}
 	return fmt.Sprintf("in %s\t%s", Age(j.Next.Sub(at)), missed)
 }
 
@@ -162,7 +169,16 @@ func lastFailure(f *view.Failure, at time.Time) string {
 	case f == nil:
 		return "-"
 	case f.ExitCode != 0:
-		return fmt.Sprintf("%s ago, exit %d", Age(at.Sub(f.At)), f.ExitCode)
+		return fmt.Sprintf("%s, exit %d", failedAgo(f, at), f.ExitCode)
 	}
-	return Age(at.Sub(f.At)) + " ago"
+	return failedAgo(f, at)
+}
+
+// failedAgo dates a failure by its end, or else by its start.
+func failedAgo(f *view.Failure, at time.Time) string {
+	end, known := f.End()
+	if !known {
+		return "began " + Age(at.Sub(end)) + " ago"
+	}
+	return Age(at.Sub(end)) + " ago"
 }

@@ -64,7 +64,8 @@ func TestAttempts(t *testing.T) {
 	if !l.try(once("fails", 3), friday(), 3).Runs() {
 		t.Error("a higher limit allows no further run")
 	}
-	l.explain(friday(), view.JobFailed, "x failed 5 times, last on web1 at 00:00 (exit code 3). It has no attempts left. To run it again: conch lock x --rerun -- COMMAND")
+	l.explain(friday(), view.JobFailed, `x failed 5 times, last on web1 at 00:00 UTC (exit code 3). The key "fails" has no attempts left. `+
+		"To run that key again: conch lock x --once fails --rerun -- COMMAND. To list all 2 such keys: conch jobs x --runs. To forget that key: conch jobs forget x fails")
 	if !l.Forget("is killed") || !l.try(once("is killed", 1), friday(), -1).Runs() {
 		t.Error("Forget does not reset the count")
 	}
@@ -192,7 +193,7 @@ func TestPause(t *testing.T) {
 		l := newLock(t)
 		hourly := following(l.cron("0 * * * *", ""))
 		l.try(hourly, hours(0), 0)
-		length, until := 10*time.Hour, ", until 10:30"
+		length, until := 10*time.Hour, ", until 10:30 UTC"
 		if resumed {
 			length, until = 0, ""
 		}
@@ -202,7 +203,7 @@ func TestPause(t *testing.T) {
 				t.Errorf("at %s: %+v", at, v)
 			}
 		}
-		l.explain(hours(10), view.JobPaused, "x is paused by root@web1 since 00:30"+until+": disk swap. To resume it: conch jobs resume x")
+		l.explain(hours(10), view.JobPaused, "x is paused by root@web1 since 00:30 UTC"+until+": disk swap. To resume it: conch jobs resume x")
 		if resumed && (!l.Resume(hours(10.5)) || l.Resume(hours(10.5))) {
 			t.Error("Resume must find the pause once")
 		}
@@ -337,16 +338,17 @@ func TestStates(t *testing.T) {
 	daily := following(l.cron("0 3 * * *", ""))
 	l.try(daily, hours(3), 0)
 	l.explain(hours(27.9), view.JobOK, "")
-	l.explain(hours(28), view.JobOverdue, "x is overdue: it was due at 04:00, and last succeeded on web1 on Jan 8 at 03:00. "+
+	l.explain(hours(28), view.JobOverdue, "x is overdue: it was due at 04:00 UTC, and last succeeded on web1 on Jan 8 at 03:00 UTC. "+
 		"Check that its scheduler starts it. To run it now: conch lock x --rerun -- COMMAND")
 	l.try(daily, hours(29), -1)
 	l.explain(hours(51.9), view.JobRunning, "")
 	l.explain(hours(52), view.JobHung, "x hangs: it has been running on web1 for 23h0m, so its next run is overdue. "+
-		"To end it: conch unlock x --force --reason 'it hangs'. To limit its runs, use --max-time.")
+		"To limit its runs, use --max-time. To end this run: conch unlock x --force --reason 'it hangs'. "+
+		"To stop the job everywhere: conch jobs pause x --no-wait && conch unlock x --force --reason 'it hangs'")
 	l.must(l.Fail(l.token, hours(52), 124, "it took too long"))
-	l.explain(hours(52), view.JobFailed, "x failed on web1 on Jan 9 at 05:00 (exit code 124: it took too long). To run it again: conch lock x --rerun -- COMMAND")
+	l.explain(hours(52), view.JobFailed, "x failed on web1 at 04:00 UTC (exit code 124: it took too long). To run it again: conch lock x --rerun -- COMMAND")
 	l.try(daily, hours(52), -1)
-	l.explain(hours(53), view.JobFailed, "x failed on web1 on Jan 9 at 05:00 (exit code 124: it took too long). It has been running again on web1 for 1h0m.")
+	l.explain(hours(53), view.JobFailed, "x failed on web1 at 04:00 UTC (exit code 124: it took too long). It has been running again on web1 for 1h0m.")
 
 	l = newLock(t)
 	l.try(following(l.every("1h", "")), hours(0), -1)

@@ -18,7 +18,8 @@ func (m *Memo) IsJob() bool {
 // Job sums up the runs under a lock, as they stand at a given time. The token is that of the lock's
 // holder, or 0 if it has none.
 func (m *Memo) Job(name string, holder algo.Token, now time.Time) view.Job {
-	return m.job(name, holder, now, m.successes())
+	j, _ := m.job(name, holder, now, m.successes())
+	return j
 }
 
 func (m *Memo) successes() (list []success) {
@@ -28,9 +29,10 @@ func (m *Memo) successes() (list []success) {
 	return list
 }
 
-// job is Job, given all listed runs. Of those in m, it needs only the newest.
-func (m *Memo) job(name string, holder algo.Token, now time.Time, successes []success) view.Job {
-	j := view.Job{Name: name, Runs: len(successes), Forgotten: m.kept.GetForgotten().GetCount()}
+// job is Job, given all listed runs. Of those in m, it needs only the newest. The timetable is nil
+// if the job has no schedule.
+func (m *Memo) job(name string, holder algo.Token, now time.Time, successes []success) (j view.Job, t *timetable) {
+	j = view.Job{Name: name, Runs: len(successes), Forgotten: m.kept.GetForgotten().GetCount()}
 	var latest *Run
 	if r := m.newest(); r != nil {
 		j.Success = new(decodeRun(r))
@@ -52,14 +54,17 @@ func (m *Memo) job(name string, holder algo.Token, now time.Time, successes []su
 		j.AttemptsUsed = int(m.count(latest.Key).GetUsed())
 	}
 	if latest != nil {
-		m.compareWithSchedule(&j, latest, now, successes)
+		t = m.compareWithSchedule(&j, latest, now, successes)
+	}
+	if keys := m.exhaustedKeys(holder, successes); len(keys) > 0 {
+		j.ExhaustedKeys, j.ExhaustedKey = len(keys), keys[len(keys)-1]
 	}
 	j.State = view.StateOf(&j)
-	return j
+	return j, t
 }
 
 // compareWithSchedule sets the fields of a job that depend on its schedule, if it has one.
-func (m *Memo) compareWithSchedule(j *view.Job, latest *Run, now time.Time, successes []success) {
+func (m *Memo) compareWithSchedule(j *view.Job, latest *Run, now time.Time, successes []success) *timetable {
 	t, err := m.newTimetable(latest.Key, successes, now)
 	if err != nil {
 		j.Warning = "this peer cannot read the job's schedule: " + shown(err.Error(), maxError)
@@ -70,6 +75,7 @@ func (m *Memo) compareWithSchedule(j *view.Job, latest *Run, now time.Time, succ
 		}
 		t.fill(j, latest)
 	}
+	return t
 }
 
 func decodeFailure(a *conchv1.Attempt) *view.Failure {

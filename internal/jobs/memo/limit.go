@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/text/lockname"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -36,10 +37,10 @@ func workOf(key string) []byte {
 }
 
 // newCount returns a count for a key. It names a period whose fingerprint may also be that of a period in
-// another zone.
+// another zone, and any key that is no period, for exhaustedKeys.
 func newCount(key string) *conchv1.Count {
 	c := &conchv1.Count{Fingerprint: workOf(key)}
-	if p, ok := period.Parse(lockname.Normal(key)); ok && !p.Schedule.IsCron() {
+	if p, ok := period.Parse(lockname.Normal(key)); !ok || !p.Schedule.IsCron() {
 		c.Key = key
 	}
 	return c
@@ -96,6 +97,28 @@ func (m *Memo) exhausted(s Start) string {
 	return ""
 }
 
+// exhaustedKeys returns the keys that have failed and have no attempts left, the oldest first. It leaves
+// out periods, because the next period makes up for a failed one, and counts without a key.
+func (m *Memo) exhaustedKeys(holder algo.Token, successes []success) (keys []string) {
+	running, runs := m.Begun(holder)
+	for _, c := range m.kept.GetLimit().GetCounts() {
+		switch key := c.GetKey(); {
+		case c.GetUsed() < c.GetAttempts(), checkKey(key) != nil, isPeriod(key):
+		case runs && !m.kept.GetBegun().GetRerun() && sameKey(running.Key, key): // Its last attempt may still succeed.
+		case slices.ContainsFunc(successes, func(r success) bool { return sameKey(r.key, key) }),
+			find(m.kept.GetForgotten().GetFingerprints(), key) >= 0: // Earlier releases leave the count after a success.
+		default:
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+func isPeriod(key string) bool {
+	_, ok := period.Parse(lockname.Normal(key))
+	return ok
+}
+
 // limitWarnings says why a start that runs may exceed the limit that its job is meant to have.
 func (m *Memo) limitWarnings(s Start) (warnings []string) {
 	l := m.kept.GetLimit()
@@ -117,7 +140,7 @@ func (m *Memo) useAttempt(s Start) {
 	if limit != 0 {
 		m.acceptRuns()
 		c := newCount(s.Key)
-		if old := m.count(s.Key); old != nil && old.GetKey() == "" { // It may be that of another zone, too.
+		if old := m.count(s.Key); old != nil && old.GetKey() == "" && isPeriod(s.Key) { // It may be that of another zone, too.
 			c.Key = ""
 		}
 		c.Used, c.Attempts = uint32(used+1), uint32(limit)

@@ -95,7 +95,7 @@ func TestStoredPause(t *testing.T) {
 	l.Memo, err = memo.Decode(stored)
 	l.must(err)
 	daily := following(l.cron("0 3 * * *", ""))
-	l.explain(hours(53), view.JobPaused, "x is paused by root@web1 since 05:00, until 06:00: disk swap. To resume it: conch jobs resume x")
+	l.explain(hours(53), view.JobPaused, "x is paused by root@web1 since 05:00 UTC, until 06:00 UTC: disk swap. To resume it: conch jobs resume x")
 	l.expect(hours(54), "overdue true, due Sun 04:00, next Mon 03:00, missed 1 until Sun 03:00")
 	if during, after := l.try(daily, hours(53), 0), l.try(daily, hours(54), 0); during.Paused == "" || !strings.HasSuffix(after.Exhausted, "2 of 2") {
 		t.Errorf("during the pause: %+v; after it: %+v", during, after)

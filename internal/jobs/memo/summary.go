@@ -23,7 +23,8 @@ func (s Summary) BegunBy() algo.Token { return algo.Token(s.memo.kept.GetBegun()
 
 // Job is Memo.Job.
 func (s Summary) Job(name string, holder algo.Token, now time.Time) view.Job {
-	return s.memo.job(name, holder, now, s.successes)
+	j, _ := s.memo.job(name, holder, now, s.successes)
+	return j
 }
 
 // These are the numbers of Memo.runs, Run.key, Run.at and Timestamp.seconds.

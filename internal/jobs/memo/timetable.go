@@ -197,9 +197,8 @@ func (t *timetable) after(running *Run) period.Period {
 	return p.Next()
 }
 
-// countMissed counts the periods without a success whose deadline has passed, or that a later
-// success has overtaken.
-func (t *timetable) countMissed(j *view.Job) {
+// lastDue returns the latest period whose deadline has passed, or that has a success.
+func (t *timetable) lastDue() period.Period {
 	p := t.At(t.now.Add(-t.grace))
 	if !t.IsCron() {
 		p = p.Previous()
@@ -207,6 +206,12 @@ func (t *timetable) countMissed(j *view.Job) {
 	if t.latest != nil && t.latest.Start().After(p.Start()) {
 		p = *t.latest
 	}
+	return p
+}
+
+// countMissed counts the periods up to lastDue that have no success.
+func (t *timetable) countMissed(j *view.Job) {
+	p := t.lastDue()
 	for start := p.Start(); !start.Before(t.from) && j.Missed < view.MaxMissed; start = p.Start() {
 		s, paused := t.pauseOf(p)
 		if !t.done[start] && !p.Optional() && !paused {

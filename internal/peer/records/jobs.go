@@ -15,7 +15,7 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// maxJobs bounds the jobs of one answer. A job takes up to 2.5 KB, and gRPC's clients accept 4 MiB.
+// maxJobs bounds the jobs of one answer. A job takes up to 2.6 KB, and gRPC's clients accept 4 MiB.
 const maxJobs = 1600
 
 // AllJobs lists the jobs whose locks' names begin with a prefix.
@@ -53,8 +53,32 @@ func (c *Cluster) VisibleJobs(ctx context.Context, prefix, after string, visible
 	if prefix, err = Prefix(prefix); err != nil {
 		return view.Jobs{}, "", err
 	}
-	l := listing{Cluster: c, list: view.Jobs{Peer: string(c.Self), At: time.Now().Add(-c.Node.ClockAhead()), Jobs: []view.Job{}}, open: make(map[string]openRun)}
-	s := c.scan(algo.Query{Prefix: prefix, After: after})
+	l := listing{Cluster: c}
+	return l.fill(ctx, algo.Query{Prefix: prefix, After: after}, visible)
+}
+
+// History lists the runs under a lock, whose name must be normalized.
+func (c *Cluster) History(ctx context.Context, lock string) (view.History, error) {
+	l := listing{Cluster: c}
+	list, _, err := l.fill(ctx, algo.Query{Prefix: lock, Exact: true}, func(name string) bool { return name == lock })
+	h := view.History{Peer: list.Peer, At: list.At, Runs: []view.Entry{}, Incomplete: list.Incomplete, Stale: list.Stale}
+	if err != nil || len(list.Jobs) == 0 {
+		return h, err
+	}
+	m, err := memo.Decode(l.text)
+	if err != nil {
+		return view.History{}, err
+	}
+	h.Job = &list.Jobs[0]
+	h.Runs, h.Exhausted = m.History(h.Job, h.At)
+	return h, nil
+}
+
+// fill makes the list for a query.
+func (l *listing) fill(ctx context.Context, q algo.Query, visible func(lock string) bool) (_ view.Jobs, next string, err error) {
+	l.list = view.Jobs{Peer: string(l.Self), At: time.Now().Add(-l.Node.ClockAhead()), Jobs: []view.Job{}}
+	l.open = make(map[string]openRun)
+	s := l.scan(q)
 	for !s.done && next == "" {
 		memos, err := s.next(ctx)
 		if err != nil {
@@ -70,7 +94,7 @@ func (c *Cluster) VisibleJobs(ctx context.Context, prefix, after string, visible
 			}
 		}
 	}
-	if err := l.findEnded(ctx, algo.Query{Prefix: prefix, After: after}); err != nil {
+	if err := l.findEnded(ctx, q); err != nil {
 		return view.Jobs{}, "", err
 	}
 	if l.list.Silent = s.silentVoters(); s.doubt != nil {
@@ -84,7 +108,7 @@ type listing struct {
 	*Cluster
 	list view.Jobs
 	open map[string]openRun // by lock
-	text []byte             // It is used for one memo after the other.
+	text []byte             // the memo that was summarized last
 }
 
 func (l *listing) summarize(kept algo.LockMemo) (memo.Summary, error) {
@@ -160,6 +184,7 @@ func (l *listing) dropRunning(ctx context.Context) error {
 		for i, lock := range locks {
 			if errs[i] != nil {
 				l.list.Incomplete = cmp.Or(l.list.Incomplete, fmt.Sprintf("cannot tell whether the job %q is still running: %v", lock, errs[i]))
+				l.markUnknown(lock)
 			}
 			if errs[i] != nil || l.running(&views[i], lock) {
 				delete(l.open, lock)
@@ -169,11 +194,27 @@ func (l *listing) dropRunning(ctx context.Context) error {
 	return nil
 }
 
-// running reports whether, according to a view, the open run of a lock may still go on.
+// running reports whether, according to a view, the open run of a lock may still go on. If the view
+// does not prove that it does, the run is marked as unknown.
 func (l *listing) running(v *view.View, lock string) bool {
 	r := l.open[lock]
 	seen := v.Lock(lock)
-	return seen.Holder == nil && v.Incomplete != "" || mayGoOn(seen, r.token, l.list.Jobs[r.index].Running)
+	hidden := seen.Holder == nil && (v.Incomplete != "" || seen.Lent != nil)
+	if !hidden && !mayGoOn(seen, r.token, l.list.Jobs[r.index].Running) {
+		return false
+	}
+	if hidden || seen.Holder != nil && seen.Holder.Silent {
+		l.markUnknown(lock)
+	}
+	return true
+}
+
+// markUnknown records that the open run of a lock may be running or dead.
+func (l *listing) markUnknown(lock string) {
+	j := &l.list.Jobs[l.open[lock].index]
+	j.Unknown, j.Running = j.Running, nil
+	j.Unknown.Took = 0
+	j.State = view.StateOf(j)
 }
 
 const (
@@ -189,7 +230,7 @@ const viewLag = time.Second
 // mayGoOn reports whether the hold of a run may still last.
 func mayGoOn(l view.Lock, token algo.Token, run *view.Run) bool {
 	if l.Holder == nil {
-		return l.Lent != nil || run.Took < viewLag
+		return run.Took < viewLag
 	}
 	return algo.Token(l.Holder.Token) <= token // Of several holders, it is the first.
 }

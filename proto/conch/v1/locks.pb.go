@@ -1567,9 +1567,12 @@ type BeginRequest struct {
 	Attempts uint32 `protobuf:"varint,12,opt,name=attempts,proto3" json:"attempts,omitempty"` // how many runs may begin for the key in the whole cluster: at most 1000
 	// The run is one extra attempt, in spite of a pause or a limit. Without run.key, every and
 	// schedule, it is for the job's latest key.
-	Rerun         bool   `protobuf:"varint,13,opt,name=rerun,proto3" json:"rerun,omitempty"`
-	Force         bool   `protobuf:"varint,14,opt,name=force,proto3" json:"force,omitempty"`       // with rerun: run even if the key has succeeded
-	Sequence      uint64 `protobuf:"varint,15,opt,name=sequence,proto3" json:"sequence,omitempty"` // See SetNoteRequest. Without it, a late copy of this call can use up an attempt.
+	Rerun    bool   `protobuf:"varint,13,opt,name=rerun,proto3" json:"rerun,omitempty"`
+	Force    bool   `protobuf:"varint,14,opt,name=force,proto3" json:"force,omitempty"`       // with rerun: run even if the key has succeeded
+	Sequence uint64 `protobuf:"varint,15,opt,name=sequence,proto3" json:"sequence,omitempty"` // See SetNoteRequest. Without it, a late copy of this call can use up an attempt.
+	// With these, the peer can warn of a wrong clock or time zone. It assumes its own if they are absent.
+	Now           *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=now,proto3" json:"now,omitempty"`                              // the caller's time when it sends this call
+	UtcOffset     *durationpb.Duration   `protobuf:"bytes,17,opt,name=utc_offset,json=utcOffset,proto3" json:"utc_offset,omitempty"` // by how much the caller's local time was ahead of UTC at run.at
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1707,6 +1710,20 @@ func (x *BeginRequest) GetSequence() uint64 {
 		return x.Sequence
 	}
 	return 0
+}
+
+func (x *BeginRequest) GetNow() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Now
+	}
+	return nil
+}
+
+func (x *BeginRequest) GetUtcOffset() *durationpb.Duration {
+	if x != nil {
+		return x.UtcOffset
+	}
+	return nil
 }
 
 type BeginResponse struct {
@@ -2698,7 +2715,7 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\fR\x04note\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n" +
 	"\bsequence\x18\x06 \x01(\x04R\bsequence\"\x11\n" +
-	"\x0fSetNoteResponse\"\xcc\x03\n" +
+	"\x0fSetNoteResponse\"\xb4\x04\n" +
 	"\fBeginRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
@@ -2715,7 +2732,10 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\battempts\x18\f \x01(\rR\battempts\x12\x14\n" +
 	"\x05rerun\x18\r \x01(\bR\x05rerun\x12\x14\n" +
 	"\x05force\x18\x0e \x01(\bR\x05force\x12\x1a\n" +
-	"\bsequence\x18\x0f \x01(\x04R\bsequence\"\xa1\x01\n" +
+	"\bsequence\x18\x0f \x01(\x04R\bsequence\x12,\n" +
+	"\x03now\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x03now\x128\n" +
+	"\n" +
+	"utc_offset\x18\x11 \x01(\v2\x19.google.protobuf.DurationR\tutcOffset\"\xa1\x01\n" +
 	"\rBeginResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\tR\x04done\x12\x1a\n" +
@@ -2877,52 +2897,54 @@ var file_conch_v1_locks_proto_depIdxs = []int32{
 	36, // 20: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
 	36, // 21: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
 	36, // 22: conch.v1.BeginRequest.grace:type_name -> google.protobuf.Duration
-	36, // 23: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
-	40, // 24: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
-	36, // 25: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
-	38, // 26: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
-	36, // 27: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 28: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
-	7,  // 29: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
-	0,  // 30: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
-	7,  // 31: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
-	1,  // 32: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
-	3,  // 33: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
-	8,  // 34: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
-	10, // 35: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
-	12, // 36: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
-	14, // 37: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
-	16, // 38: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
-	18, // 39: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
-	20, // 40: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
-	22, // 41: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
-	24, // 42: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
-	26, // 43: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
-	28, // 44: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
-	30, // 45: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
-	32, // 46: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
-	34, // 47: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
-	2,  // 48: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
-	4,  // 49: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
-	9,  // 50: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
-	11, // 51: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
-	13, // 52: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
-	15, // 53: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
-	17, // 54: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
-	19, // 55: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
-	21, // 56: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
-	23, // 57: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
-	25, // 58: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
-	27, // 59: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
-	29, // 60: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
-	31, // 61: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
-	33, // 62: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
-	35, // 63: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
-	48, // [48:64] is the sub-list for method output_type
-	32, // [32:48] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	39, // 23: conch.v1.BeginRequest.now:type_name -> google.protobuf.Timestamp
+	36, // 24: conch.v1.BeginRequest.utc_offset:type_name -> google.protobuf.Duration
+	36, // 25: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
+	40, // 26: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
+	36, // 27: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
+	38, // 28: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
+	36, // 29: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
+	0,  // 30: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
+	7,  // 31: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
+	0,  // 32: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
+	7,  // 33: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
+	1,  // 34: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
+	3,  // 35: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
+	8,  // 36: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
+	10, // 37: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
+	12, // 38: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
+	14, // 39: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
+	16, // 40: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
+	18, // 41: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
+	20, // 42: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
+	22, // 43: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
+	24, // 44: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
+	26, // 45: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
+	28, // 46: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
+	30, // 47: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
+	32, // 48: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
+	34, // 49: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
+	2,  // 50: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
+	4,  // 51: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
+	9,  // 52: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
+	11, // 53: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
+	13, // 54: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
+	15, // 55: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
+	17, // 56: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
+	19, // 57: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
+	21, // 58: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
+	23, // 59: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
+	25, // 60: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
+	27, // 61: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
+	29, // 62: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
+	31, // 63: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
+	33, // 64: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
+	35, // 65: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
+	50, // [50:66] is the sub-list for method output_type
+	34, // [34:50] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_locks_proto_init() }

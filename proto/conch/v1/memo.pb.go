@@ -356,7 +356,8 @@ type Count struct {
 	Used        uint32                 `protobuf:"varint,2,opt,name=used,proto3" json:"used,omitempty"`
 	Attempts    uint32                 `protobuf:"varint,3,opt,name=attempts,proto3" json:"attempts,omitempty"` // the limit of the latest of these runs
 	// Periods that begin at the same time of day in different zones have the same fingerprint, so the key
-	// tells them apart. Without one, the count is for all keys with the fingerprint.
+	// tells them apart. Without one, the count is for all keys with the fingerprint. A key that is no
+	// period is stored so that it can be reported when it has no attempts left.
 	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -785,22 +786,25 @@ type Job struct {
 	Success       *Run                   `protobuf:"bytes,3,opt,name=success,proto3" json:"success,omitempty"`   // the latest one
 	Failure       *Attempt               `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`   // the latest one
 	Running       *Run                   `protobuf:"bytes,5,opt,name=running,proto3" json:"running,omitempty"`
-	Failing       bool                   `protobuf:"varint,6,opt,name=failing,proto3" json:"failing,omitempty"`                                // no run has succeeded since the failure
-	Due           *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`                                         // when the job becomes overdue if no further run succeeds
-	Overdue       bool                   `protobuf:"varint,8,opt,name=overdue,proto3" json:"overdue,omitempty"`                                // that time has passed
-	Runs          uint32                 `protobuf:"varint,9,opt,name=runs,proto3" json:"runs,omitempty"`                                      // how many successful runs the lock lists
-	Forgotten     uint64                 `protobuf:"varint,10,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                           // how many more there were, at least
-	Cron          bool                   `protobuf:"varint,11,opt,name=cron,proto3" json:"cron,omitempty"`                                     // the schedule is a cron expression
-	Grace         *durationpb.Duration   `protobuf:"bytes,12,opt,name=grace,proto3" json:"grace,omitempty"`                                    // of a cron schedule
-	Next          *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=next,proto3" json:"next,omitempty"`                                      // the next scheduled time, or when the next period begins
-	Missed        uint32                 `protobuf:"varint,14,opt,name=missed,proto3" json:"missed,omitempty"`                                 // how many of these had no success, since the oldest listed run: at most 1000
-	LastMissed    *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=last_missed,json=lastMissed,proto3" json:"last_missed,omitempty"`        // the latest of them
-	Warning       string                 `protobuf:"bytes,16,opt,name=warning,proto3" json:"warning,omitempty"`                                // why due and overdue may be wrong, for people
-	State         string                 `protobuf:"bytes,17,opt,name=state,proto3" json:"state,omitempty"`                                    // "paused", "hung", "failed", "overdue", "running" or "ok"; older peers leave it empty
-	Pause         *Pause                 `protobuf:"bytes,18,opt,name=pause,proto3" json:"pause,omitempty"`                                    // if one is in force
-	Attempts      uint32                 `protobuf:"varint,19,opt,name=attempts,proto3" json:"attempts,omitempty"`                             // how many runs may begin for each key; 0 if there is no limit
-	AttemptsUsed  uint32                 `protobuf:"varint,20,opt,name=attempts_used,json=attemptsUsed,proto3" json:"attempts_used,omitempty"` // by the key of the latest run, unless it has succeeded
-	Unchecked     *Run                   `protobuf:"bytes,21,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                            // a recent run whose client has ignored the pause or the limit
+	Failing       bool                   `protobuf:"varint,6,opt,name=failing,proto3" json:"failing,omitempty"`                                   // no run has succeeded since the failure
+	Due           *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`                                            // when the job becomes overdue if no further run succeeds
+	Overdue       bool                   `protobuf:"varint,8,opt,name=overdue,proto3" json:"overdue,omitempty"`                                   // that time has passed
+	Runs          uint32                 `protobuf:"varint,9,opt,name=runs,proto3" json:"runs,omitempty"`                                         // how many successful runs the lock lists
+	Forgotten     uint64                 `protobuf:"varint,10,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                              // how many more there were, at least
+	Cron          bool                   `protobuf:"varint,11,opt,name=cron,proto3" json:"cron,omitempty"`                                        // the schedule is a cron expression
+	Grace         *durationpb.Duration   `protobuf:"bytes,12,opt,name=grace,proto3" json:"grace,omitempty"`                                       // of a cron schedule
+	Next          *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=next,proto3" json:"next,omitempty"`                                         // the next scheduled time, or when the next period begins
+	Missed        uint32                 `protobuf:"varint,14,opt,name=missed,proto3" json:"missed,omitempty"`                                    // how many of these had no success, since the oldest listed run: at most 1000
+	LastMissed    *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=last_missed,json=lastMissed,proto3" json:"last_missed,omitempty"`           // the latest of them
+	Warning       string                 `protobuf:"bytes,16,opt,name=warning,proto3" json:"warning,omitempty"`                                   // why due and overdue may be wrong, for people
+	State         string                 `protobuf:"bytes,17,opt,name=state,proto3" json:"state,omitempty"`                                       // "paused", "hung", "failed", "overdue", "unknown", "running" or "ok"; older peers leave it empty
+	Pause         *Pause                 `protobuf:"bytes,18,opt,name=pause,proto3" json:"pause,omitempty"`                                       // if one is in force
+	Attempts      uint32                 `protobuf:"varint,19,opt,name=attempts,proto3" json:"attempts,omitempty"`                                // how many runs may begin for each key; 0 if there is no limit
+	AttemptsUsed  uint32                 `protobuf:"varint,20,opt,name=attempts_used,json=attemptsUsed,proto3" json:"attempts_used,omitempty"`    // by the key of the latest run, unless it has succeeded
+	Unchecked     *Run                   `protobuf:"bytes,21,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                               // a recent run whose client has ignored the pause or the limit
+	Unknown       *Run                   `protobuf:"bytes,22,opt,name=unknown,proto3" json:"unknown,omitempty"`                                   // a run without a result, if the peers that answer cannot tell whether it goes on
+	ExhaustedKeys uint32                 `protobuf:"varint,23,opt,name=exhausted_keys,json=exhaustedKeys,proto3" json:"exhausted_keys,omitempty"` // how many keys that are no periods have failed, and have no attempts left
+	ExhaustedKey  string                 `protobuf:"bytes,24,opt,name=exhausted_key,json=exhaustedKey,proto3" json:"exhausted_key,omitempty"`     // the latest of them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -982,6 +986,165 @@ func (x *Job) GetUnchecked() *Run {
 	return nil
 }
 
+func (x *Job) GetUnknown() *Run {
+	if x != nil {
+		return x.Unknown
+	}
+	return nil
+}
+
+func (x *Job) GetExhaustedKeys() uint32 {
+	if x != nil {
+		return x.ExhaustedKeys
+	}
+	return 0
+}
+
+func (x *Job) GetExhaustedKey() string {
+	if x != nil {
+		return x.ExhaustedKey
+	}
+	return ""
+}
+
+// History lists what a lock remembers about the runs of its job.
+type History struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Runs          []*HistoryEntry        `protobuf:"bytes,1,rep,name=runs,proto3" json:"runs,omitempty"`           // oldest first
+	Exhausted     []string               `protobuf:"bytes,2,rep,name=exhausted,proto3" json:"exhausted,omitempty"` // the keys that Job.exhausted_keys counts, oldest first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *History) Reset() {
+	*x = History{}
+	mi := &file_conch_v1_memo_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *History) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*History) ProtoMessage() {}
+
+func (x *History) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use History.ProtoReflect.Descriptor instead.
+func (*History) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *History) GetRuns() []*HistoryEntry {
+	if x != nil {
+		return x.Runs
+	}
+	return nil
+}
+
+func (x *History) GetExhausted() []string {
+	if x != nil {
+		return x.Exhausted
+	}
+	return nil
+}
+
+// HistoryEntry is a run, or a gap: one or more scheduled times in a row that have no success.
+type HistoryEntry struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Run           *Run                   `protobuf:"bytes,1,opt,name=run,proto3" json:"run,omitempty"`                            // A gap has only key and at, which are those of its first time.
+	Result        string                 `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`                      // "succeeded", "failed", "running", "unknown", or "no success" for a gap
+	ExitCode      int32                  `protobuf:"varint,3,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"` // of a failure that has one
+	Error         string                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`                        // of a failure
+	Count         uint32                 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`                       // the times of a gap, up to 1000; for a failure, how many runs in a row have failed
+	Last          *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=last,proto3" json:"last,omitempty"`                          // the last time of a gap
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HistoryEntry) Reset() {
+	*x = HistoryEntry{}
+	mi := &file_conch_v1_memo_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HistoryEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HistoryEntry) ProtoMessage() {}
+
+func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HistoryEntry.ProtoReflect.Descriptor instead.
+func (*HistoryEntry) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *HistoryEntry) GetRun() *Run {
+	if x != nil {
+		return x.Run
+	}
+	return nil
+}
+
+func (x *HistoryEntry) GetResult() string {
+	if x != nil {
+		return x.Result
+	}
+	return ""
+}
+
+func (x *HistoryEntry) GetExitCode() int32 {
+	if x != nil {
+		return x.ExitCode
+	}
+	return 0
+}
+
+func (x *HistoryEntry) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *HistoryEntry) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *HistoryEntry) GetLast() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Last
+	}
+	return nil
+}
+
 var File_conch_v1_memo_proto protoreflect.FileDescriptor
 
 const file_conch_v1_memo_proto_rawDesc = "" +
@@ -1053,7 +1216,7 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x06cutoff\x18\x04 \x01(\fR\x06cutoff\x12\x19\n" +
 	"\blast_key\x18\x05 \x01(\tR\alastKey\x12\x16\n" +
 	"\x06newest\x18\x06 \x01(\fR\x06newest\x12\x1a\n" +
-	"\breopened\x18\a \x01(\fR\breopened\"\xd7\x05\n" +
+	"\breopened\x18\a \x01(\fR\breopened\"\xcc\x06\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bschedule\x18\x02 \x01(\tR\bschedule\x12'\n" +
@@ -1077,7 +1240,20 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x05pause\x18\x12 \x01(\v2\x0f.conch.v1.PauseR\x05pause\x12\x1a\n" +
 	"\battempts\x18\x13 \x01(\rR\battempts\x12#\n" +
 	"\rattempts_used\x18\x14 \x01(\rR\fattemptsUsed\x12+\n" +
-	"\tunchecked\x18\x15 \x01(\v2\r.conch.v1.RunR\tuncheckedB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
+	"\tunchecked\x18\x15 \x01(\v2\r.conch.v1.RunR\tunchecked\x12'\n" +
+	"\aunknown\x18\x16 \x01(\v2\r.conch.v1.RunR\aunknown\x12%\n" +
+	"\x0eexhausted_keys\x18\x17 \x01(\rR\rexhaustedKeys\x12#\n" +
+	"\rexhausted_key\x18\x18 \x01(\tR\fexhaustedKey\"S\n" +
+	"\aHistory\x12*\n" +
+	"\x04runs\x18\x01 \x03(\v2\x16.conch.v1.HistoryEntryR\x04runs\x12\x1c\n" +
+	"\texhausted\x18\x02 \x03(\tR\texhausted\"\xc0\x01\n" +
+	"\fHistoryEntry\x12\x1f\n" +
+	"\x03run\x18\x01 \x01(\v2\r.conch.v1.RunR\x03run\x12\x16\n" +
+	"\x06result\x18\x02 \x01(\tR\x06result\x12\x1b\n" +
+	"\texit_code\x18\x03 \x01(\x05R\bexitCode\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\x12\x14\n" +
+	"\x05count\x18\x05 \x01(\rR\x05count\x12.\n" +
+	"\x04last\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x04lastB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
 
 var (
 	file_conch_v1_memo_proto_rawDescOnce sync.Once
@@ -1091,7 +1267,7 @@ func file_conch_v1_memo_proto_rawDescGZIP() []byte {
 	return file_conch_v1_memo_proto_rawDescData
 }
 
-var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_conch_v1_memo_proto_goTypes = []any{
 	(*Memo)(nil),                  // 0: conch.v1.Memo
 	(*Pause)(nil),                 // 1: conch.v1.Pause
@@ -1103,8 +1279,10 @@ var file_conch_v1_memo_proto_goTypes = []any{
 	(*Attempt)(nil),               // 7: conch.v1.Attempt
 	(*Forgotten)(nil),             // 8: conch.v1.Forgotten
 	(*Job)(nil),                   // 9: conch.v1.Job
-	(*timestamppb.Timestamp)(nil), // 10: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 11: google.protobuf.Duration
+	(*History)(nil),               // 10: conch.v1.History
+	(*HistoryEntry)(nil),          // 11: conch.v1.HistoryEntry
+	(*timestamppb.Timestamp)(nil), // 12: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 13: google.protobuf.Duration
 }
 var file_conch_v1_memo_proto_depIdxs = []int32{
 	6,  // 0: conch.v1.Memo.runs:type_name -> conch.v1.Run
@@ -1115,33 +1293,37 @@ var file_conch_v1_memo_proto_depIdxs = []int32{
 	1,  // 5: conch.v1.Memo.pause:type_name -> conch.v1.Pause
 	2,  // 6: conch.v1.Memo.past_pauses:type_name -> conch.v1.Span
 	3,  // 7: conch.v1.Memo.limit:type_name -> conch.v1.Limit
-	10, // 8: conch.v1.Pause.since:type_name -> google.protobuf.Timestamp
-	10, // 9: conch.v1.Pause.until:type_name -> google.protobuf.Timestamp
-	10, // 10: conch.v1.Span.since:type_name -> google.protobuf.Timestamp
-	10, // 11: conch.v1.Span.until:type_name -> google.protobuf.Timestamp
+	12, // 8: conch.v1.Pause.since:type_name -> google.protobuf.Timestamp
+	12, // 9: conch.v1.Pause.until:type_name -> google.protobuf.Timestamp
+	12, // 10: conch.v1.Span.since:type_name -> google.protobuf.Timestamp
+	12, // 11: conch.v1.Span.until:type_name -> google.protobuf.Timestamp
 	4,  // 12: conch.v1.Limit.counts:type_name -> conch.v1.Count
-	11, // 13: conch.v1.Schedule.grace:type_name -> google.protobuf.Duration
-	10, // 14: conch.v1.Schedule.since:type_name -> google.protobuf.Timestamp
-	10, // 15: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
-	11, // 16: conch.v1.Run.took:type_name -> google.protobuf.Duration
+	13, // 13: conch.v1.Schedule.grace:type_name -> google.protobuf.Duration
+	12, // 14: conch.v1.Schedule.since:type_name -> google.protobuf.Timestamp
+	12, // 15: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
+	13, // 16: conch.v1.Run.took:type_name -> google.protobuf.Duration
 	6,  // 17: conch.v1.Attempt.run:type_name -> conch.v1.Run
-	10, // 18: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
-	10, // 19: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
-	10, // 20: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
+	12, // 18: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
+	12, // 19: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
+	12, // 20: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
 	6,  // 21: conch.v1.Job.success:type_name -> conch.v1.Run
 	7,  // 22: conch.v1.Job.failure:type_name -> conch.v1.Attempt
 	6,  // 23: conch.v1.Job.running:type_name -> conch.v1.Run
-	10, // 24: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
-	11, // 25: conch.v1.Job.grace:type_name -> google.protobuf.Duration
-	10, // 26: conch.v1.Job.next:type_name -> google.protobuf.Timestamp
-	10, // 27: conch.v1.Job.last_missed:type_name -> google.protobuf.Timestamp
+	12, // 24: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
+	13, // 25: conch.v1.Job.grace:type_name -> google.protobuf.Duration
+	12, // 26: conch.v1.Job.next:type_name -> google.protobuf.Timestamp
+	12, // 27: conch.v1.Job.last_missed:type_name -> google.protobuf.Timestamp
 	1,  // 28: conch.v1.Job.pause:type_name -> conch.v1.Pause
 	6,  // 29: conch.v1.Job.unchecked:type_name -> conch.v1.Run
-	30, // [30:30] is the sub-list for method output_type
-	30, // [30:30] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	6,  // 30: conch.v1.Job.unknown:type_name -> conch.v1.Run
+	11, // 31: conch.v1.History.runs:type_name -> conch.v1.HistoryEntry
+	6,  // 32: conch.v1.HistoryEntry.run:type_name -> conch.v1.Run
+	12, // 33: conch.v1.HistoryEntry.last:type_name -> google.protobuf.Timestamp
+	34, // [34:34] is the sub-list for method output_type
+	34, // [34:34] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_memo_proto_init() }
@@ -1155,7 +1337,7 @@ func file_conch_v1_memo_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_memo_proto_rawDesc), len(file_conch_v1_memo_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

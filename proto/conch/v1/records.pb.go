@@ -27,8 +27,9 @@ const (
 
 type ListJobsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"` // of the locks' names
-	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`   // the next of the previous response
+	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`    // of the locks' names
+	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`      // the next of the previous response
+	History       bool                   `protobuf:"varint,3,opt,name=history,proto3" json:"history,omitempty"` // The prefix is the whole name of one job, and the response has its history.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -77,6 +78,13 @@ func (x *ListJobsRequest) GetAfter() string {
 	return ""
 }
 
+func (x *ListJobsRequest) GetHistory() bool {
+	if x != nil {
+		return x.History
+	}
+	return false
+}
+
 type ListJobsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`             // which was asked
@@ -86,6 +94,7 @@ type ListJobsResponse struct {
 	Incomplete    string                 `protobuf:"bytes,5,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // why jobs or runs may be missing; empty if none are
 	Next          string                 `protobuf:"bytes,6,opt,name=next,proto3" json:"next,omitempty"`             // If it is not empty, call again with this as after.
 	Stale         bool                   `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`          // Too few voters have answered, so the listed jobs may be out of date.
+	History       *History               `protobuf:"bytes,8,opt,name=history,proto3" json:"history,omitempty"`       // if it was asked for, unless the peer is too old
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -167,6 +176,13 @@ func (x *ListJobsResponse) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *ListJobsResponse) GetHistory() *History {
+	if x != nil {
+		return x.History
+	}
+	return nil
 }
 
 // Author says who makes a call, for the audit log.
@@ -347,10 +363,11 @@ func (x *ForgetResponse) GetFound() bool {
 type PauseJobRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
-	Length        *durationpb.Duration   `protobuf:"bytes,2,opt,name=length,proto3" json:"length,omitempty"` // at most 366 days; until ResumeJob if absent
-	Author        *Author                `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"` // It is shown with the pause.
-	Token         uint64                 `protobuf:"varint,4,opt,name=token,proto3" json:"token,omitempty"`  // as in ForgetRequest
-	Wait          *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`     // as in ForgetRequest
+	Length        *durationpb.Duration   `protobuf:"bytes,2,opt,name=length,proto3" json:"length,omitempty"`                // at most 366 days; until ResumeJob if absent
+	Author        *Author                `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`                // It is shown with the pause.
+	Token         uint64                 `protobuf:"varint,4,opt,name=token,proto3" json:"token,omitempty"`                 // as in ForgetRequest
+	Wait          *durationpb.Duration   `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`                    // as in ForgetRequest
+	NoWait        bool                   `protobuf:"varint,6,opt,name=no_wait,json=noWait,proto3" json:"no_wait,omitempty"` // Answer as soon as the pause is stored, even if the lock is still held.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -420,9 +437,17 @@ func (x *PauseJobRequest) GetWait() *durationpb.Duration {
 	return nil
 }
 
+func (x *PauseJobRequest) GetNoWait() bool {
+	if x != nil {
+		return x.NoWait
+	}
+	return false
+}
+
 type PauseJobResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Known         bool                   `protobuf:"varint,1,opt,name=known,proto3" json:"known,omitempty"` // the lock has a record of a run; the job is paused either way
+	Held          bool                   `protobuf:"varint,2,opt,name=held,proto3" json:"held,omitempty"`   // with no_wait: the pause was stored through a holder, whose run may go on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -460,6 +485,13 @@ func (*PauseJobResponse) Descriptor() ([]byte, []int) {
 func (x *PauseJobResponse) GetKnown() bool {
 	if x != nil {
 		return x.Known
+	}
+	return false
+}
+
+func (x *PauseJobResponse) GetHeld() bool {
+	if x != nil {
+		return x.Held
 	}
 	return false
 }
@@ -1245,10 +1277,11 @@ var File_conch_v1_records_proto protoreflect.FileDescriptor
 
 const file_conch_v1_records_proto_rawDesc = "" +
 	"\n" +
-	"\x16conch/v1/records.proto\x12\bconch.v1\x1a\x13conch/v1/memo.proto\x1a\x14conch/v1/views.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"?\n" +
+	"\x16conch/v1/records.proto\x12\bconch.v1\x1a\x13conch/v1/memo.proto\x1a\x14conch/v1/views.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"Y\n" +
 	"\x0fListJobsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
-	"\x05after\x18\x02 \x01(\tR\x05after\"\xe9\x01\n" +
+	"\x05after\x18\x02 \x01(\tR\x05after\x12\x18\n" +
+	"\ahistory\x18\x03 \x01(\bR\ahistory\"\x96\x02\n" +
 	"\x10ListJobsResponse\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12!\n" +
@@ -1258,7 +1291,8 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"incomplete\x18\x05 \x01(\tR\n" +
 	"incomplete\x12\x12\n" +
 	"\x04next\x18\x06 \x01(\tR\x04next\x12\x14\n" +
-	"\x05stale\x18\a \x01(\bR\x05stale\"0\n" +
+	"\x05stale\x18\a \x01(\bR\x05stale\x12+\n" +
+	"\ahistory\x18\b \x01(\v2\x11.conch.v1.HistoryR\ahistory\"0\n" +
 	"\x06Author\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa4\x01\n" +
@@ -1269,15 +1303,17 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"\x05token\x18\x04 \x01(\x04R\x05token\x12-\n" +
 	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"&\n" +
 	"\x0eForgetResponse\x12\x14\n" +
-	"\x05found\x18\x01 \x01(\bR\x05found\"\xc7\x01\n" +
+	"\x05found\x18\x01 \x01(\bR\x05found\"\xe0\x01\n" +
 	"\x0fPauseJobRequest\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x121\n" +
 	"\x06length\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06length\x12(\n" +
 	"\x06author\x18\x03 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x14\n" +
 	"\x05token\x18\x04 \x01(\x04R\x05token\x12-\n" +
-	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"(\n" +
+	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x17\n" +
+	"\ano_wait\x18\x06 \x01(\bR\x06noWait\"<\n" +
 	"\x10PauseJobResponse\x12\x14\n" +
-	"\x05known\x18\x01 \x01(\bR\x05known\"\x95\x01\n" +
+	"\x05known\x18\x01 \x01(\bR\x05known\x12\x12\n" +
+	"\x04held\x18\x02 \x01(\bR\x04held\"\x95\x01\n" +
 	"\x10ResumeJobRequest\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12(\n" +
 	"\x06author\x18\x02 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x14\n" +
@@ -1378,51 +1414,53 @@ var file_conch_v1_records_proto_goTypes = []any{
 	(*timestamppb.Timestamp)(nil), // 20: google.protobuf.Timestamp
 	(*Job)(nil),                   // 21: conch.v1.Job
 	(*Silent)(nil),                // 22: conch.v1.Silent
-	(*durationpb.Duration)(nil),   // 23: google.protobuf.Duration
+	(*History)(nil),               // 23: conch.v1.History
+	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
 }
 var file_conch_v1_records_proto_depIdxs = []int32{
 	20, // 0: conch.v1.ListJobsResponse.at:type_name -> google.protobuf.Timestamp
 	21, // 1: conch.v1.ListJobsResponse.jobs:type_name -> conch.v1.Job
 	22, // 2: conch.v1.ListJobsResponse.silent:type_name -> conch.v1.Silent
-	2,  // 3: conch.v1.ForgetRequest.author:type_name -> conch.v1.Author
-	23, // 4: conch.v1.ForgetRequest.wait:type_name -> google.protobuf.Duration
-	23, // 5: conch.v1.PauseJobRequest.length:type_name -> google.protobuf.Duration
-	2,  // 6: conch.v1.PauseJobRequest.author:type_name -> conch.v1.Author
-	23, // 7: conch.v1.PauseJobRequest.wait:type_name -> google.protobuf.Duration
-	2,  // 8: conch.v1.ResumeJobRequest.author:type_name -> conch.v1.Author
-	23, // 9: conch.v1.ResumeJobRequest.wait:type_name -> google.protobuf.Duration
-	23, // 10: conch.v1.PruneRequest.older_than:type_name -> google.protobuf.Duration
-	2,  // 11: conch.v1.PruneRequest.author:type_name -> conch.v1.Author
-	23, // 12: conch.v1.GetNoteRequest.wait:type_name -> google.protobuf.Duration
-	2,  // 13: conch.v1.PutNoteRequest.author:type_name -> conch.v1.Author
-	23, // 14: conch.v1.PutNoteRequest.wait:type_name -> google.protobuf.Duration
-	2,  // 15: conch.v1.BackupRequest.author:type_name -> conch.v1.Author
-	15, // 16: conch.v1.BackupResponse.memos:type_name -> conch.v1.SavedMemo
-	2,  // 17: conch.v1.RestoreRequest.author:type_name -> conch.v1.Author
-	15, // 18: conch.v1.RestoreRequest.memos:type_name -> conch.v1.SavedMemo
-	0,  // 19: conch.v1.Records.ListJobs:input_type -> conch.v1.ListJobsRequest
-	3,  // 20: conch.v1.Records.Forget:input_type -> conch.v1.ForgetRequest
-	5,  // 21: conch.v1.Records.PauseJob:input_type -> conch.v1.PauseJobRequest
-	7,  // 22: conch.v1.Records.ResumeJob:input_type -> conch.v1.ResumeJobRequest
-	9,  // 23: conch.v1.Records.Prune:input_type -> conch.v1.PruneRequest
-	11, // 24: conch.v1.Records.GetNote:input_type -> conch.v1.GetNoteRequest
-	13, // 25: conch.v1.Records.PutNote:input_type -> conch.v1.PutNoteRequest
-	16, // 26: conch.v1.Records.Backup:input_type -> conch.v1.BackupRequest
-	18, // 27: conch.v1.Records.Restore:input_type -> conch.v1.RestoreRequest
-	1,  // 28: conch.v1.Records.ListJobs:output_type -> conch.v1.ListJobsResponse
-	4,  // 29: conch.v1.Records.Forget:output_type -> conch.v1.ForgetResponse
-	6,  // 30: conch.v1.Records.PauseJob:output_type -> conch.v1.PauseJobResponse
-	8,  // 31: conch.v1.Records.ResumeJob:output_type -> conch.v1.ResumeJobResponse
-	10, // 32: conch.v1.Records.Prune:output_type -> conch.v1.PruneResponse
-	12, // 33: conch.v1.Records.GetNote:output_type -> conch.v1.GetNoteResponse
-	14, // 34: conch.v1.Records.PutNote:output_type -> conch.v1.PutNoteResponse
-	17, // 35: conch.v1.Records.Backup:output_type -> conch.v1.BackupResponse
-	19, // 36: conch.v1.Records.Restore:output_type -> conch.v1.RestoreResponse
-	28, // [28:37] is the sub-list for method output_type
-	19, // [19:28] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	23, // 3: conch.v1.ListJobsResponse.history:type_name -> conch.v1.History
+	2,  // 4: conch.v1.ForgetRequest.author:type_name -> conch.v1.Author
+	24, // 5: conch.v1.ForgetRequest.wait:type_name -> google.protobuf.Duration
+	24, // 6: conch.v1.PauseJobRequest.length:type_name -> google.protobuf.Duration
+	2,  // 7: conch.v1.PauseJobRequest.author:type_name -> conch.v1.Author
+	24, // 8: conch.v1.PauseJobRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 9: conch.v1.ResumeJobRequest.author:type_name -> conch.v1.Author
+	24, // 10: conch.v1.ResumeJobRequest.wait:type_name -> google.protobuf.Duration
+	24, // 11: conch.v1.PruneRequest.older_than:type_name -> google.protobuf.Duration
+	2,  // 12: conch.v1.PruneRequest.author:type_name -> conch.v1.Author
+	24, // 13: conch.v1.GetNoteRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 14: conch.v1.PutNoteRequest.author:type_name -> conch.v1.Author
+	24, // 15: conch.v1.PutNoteRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 16: conch.v1.BackupRequest.author:type_name -> conch.v1.Author
+	15, // 17: conch.v1.BackupResponse.memos:type_name -> conch.v1.SavedMemo
+	2,  // 18: conch.v1.RestoreRequest.author:type_name -> conch.v1.Author
+	15, // 19: conch.v1.RestoreRequest.memos:type_name -> conch.v1.SavedMemo
+	0,  // 20: conch.v1.Records.ListJobs:input_type -> conch.v1.ListJobsRequest
+	3,  // 21: conch.v1.Records.Forget:input_type -> conch.v1.ForgetRequest
+	5,  // 22: conch.v1.Records.PauseJob:input_type -> conch.v1.PauseJobRequest
+	7,  // 23: conch.v1.Records.ResumeJob:input_type -> conch.v1.ResumeJobRequest
+	9,  // 24: conch.v1.Records.Prune:input_type -> conch.v1.PruneRequest
+	11, // 25: conch.v1.Records.GetNote:input_type -> conch.v1.GetNoteRequest
+	13, // 26: conch.v1.Records.PutNote:input_type -> conch.v1.PutNoteRequest
+	16, // 27: conch.v1.Records.Backup:input_type -> conch.v1.BackupRequest
+	18, // 28: conch.v1.Records.Restore:input_type -> conch.v1.RestoreRequest
+	1,  // 29: conch.v1.Records.ListJobs:output_type -> conch.v1.ListJobsResponse
+	4,  // 30: conch.v1.Records.Forget:output_type -> conch.v1.ForgetResponse
+	6,  // 31: conch.v1.Records.PauseJob:output_type -> conch.v1.PauseJobResponse
+	8,  // 32: conch.v1.Records.ResumeJob:output_type -> conch.v1.ResumeJobResponse
+	10, // 33: conch.v1.Records.Prune:output_type -> conch.v1.PruneResponse
+	12, // 34: conch.v1.Records.GetNote:output_type -> conch.v1.GetNoteResponse
+	14, // 35: conch.v1.Records.PutNote:output_type -> conch.v1.PutNoteResponse
+	17, // 36: conch.v1.Records.Backup:output_type -> conch.v1.BackupResponse
+	19, // 37: conch.v1.Records.Restore:output_type -> conch.v1.RestoreResponse
+	29, // [29:38] is the sub-list for method output_type
+	20, // [20:29] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_records_proto_init() }

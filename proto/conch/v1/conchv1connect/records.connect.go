@@ -123,8 +123,9 @@ type RecordsClient interface {
 	// voters have not confirmed the change. FAILED_PRECONDITION: no hold has the token, or it shares
 	// the lock.
 	Forget(context.Context, *v1.ForgetRequest) (*v1.ForgetResponse, error)
-	// PauseJob makes every machine skip the starts of a job. It replaces an earlier pause. The errors
-	// are those of Forget.
+	// PauseJob makes every machine skip the starts of a job. It replaces an earlier pause. If the lock
+	// is held, the pause is stored at once through the holder, and stands even if the wait for the lock
+	// then fails. The errors are those of Forget.
 	PauseJob(context.Context, *v1.PauseJobRequest) (*v1.PauseJobResponse, error)
 	// ResumeJob ends the pause of a job. The errors are those of Forget.
 	ResumeJob(context.Context, *v1.ResumeJobRequest) (*v1.ResumeJobResponse, error)
@@ -160,8 +161,9 @@ type RecordsHandler interface {
 	// voters have not confirmed the change. FAILED_PRECONDITION: no hold has the token, or it shares
 	// the lock.
 	Forget(context.Context, *v1.ForgetRequest) (*v1.ForgetResponse, error)
-	// PauseJob makes every machine skip the starts of a job. It replaces an earlier pause. The errors
-	// are those of Forget.
+	// PauseJob makes every machine skip the starts of a job. It replaces an earlier pause. If the lock
+	// is held, the pause is stored at once through the holder, and stands even if the wait for the lock
+	// then fails. The errors are those of Forget.
 	PauseJob(context.Context, *v1.PauseJobRequest) (*v1.PauseJobResponse, error)
 	// ResumeJob ends the pause of a job. The errors are those of Forget.
 	ResumeJob(context.Context, *v1.ResumeJobRequest) (*v1.ResumeJobResponse, error)

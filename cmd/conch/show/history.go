@@ -1,0 +1,43 @@
+package show
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+
+	"github.com/conchlock/conch/internal/text/words"
+	"github.com/conchlock/conch/view"
+)
+
+// History writes a table of the runs of a job, and what to do about it. Times are in the zone of h.At.
+func History(out io.Writer, h *view.History) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "KEY\tSTART\tTOOK\tMACHINE\tRESULT")
+	date := func(t time.Time) string { return t.In(h.At.Location()).Format(time.DateTime + " MST") }
+	for _, e := range h.Runs {
+		took, result := Precise(e.Took), string(e.Result)
+		if e.Took == 0 && e.ExitCode == 0 && e.Result != view.RunSucceeded {
+			took = "-"
+		}
+		switch {
+		case e.Result == view.RunFailed && e.Count > 1:
+			result += fmt.Sprintf(" (the last of %d in a row): %s", e.Count, e.Error)
+		case e.Result == view.RunFailed:
+			result += ": " + e.Error
+		case e.Count >= view.MaxMissed:
+			result += fmt.Sprintf(" for %d or more scheduled times, up to %s", e.Count, date(e.Last))
+		case e.Count > 1:
+			result += fmt.Sprintf(" for %d scheduled times, up to %s", e.Count, date(e.Last))
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", Text(e.Key), date(e.At), took, cmp.Or(Text(e.Machine), "-"), Text(result))
+	}
+	if len(h.Exhausted) > 1 { // The advice names only one.
+		fmt.Fprintf(w, "keys without attempts left: %s\n", Text(words.ForShell(h.Exhausted...)))
+	}
+	if text := h.Job.Explain(h.At); text != "" {
+		fmt.Fprintln(w, Text(text))
+	}
+	return w.Flush()
+}
