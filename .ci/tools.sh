@@ -80,20 +80,20 @@ need_conda() {
 
 need_golangci_lint() { need_version golangci-lint 2.12.2 github.com/golangci/golangci-lint/v2/cmd/golangci-lint; }
 
-# need_pytest sets $python to an interpreter that has pytest and can build wheels. With micromamba,
-# that is the oldest Python that clients/python supports.
+# need_pytest sets $python to an interpreter that has pytest, gevent and eventlet, and can build wheels.
+# With micromamba, that is the oldest Python that clients/python supports.
 need_pytest() {
-	local modules='import pip, pytest, setuptools, wheel'
+	local modules='import eventlet, gevent, pip, pytest, setuptools, wheel'
 	if has micromamba; then
 		python=$tools/python-3.9/bin/python
 		"$python" -c "$modules" 2>/dev/null ||
-			alone micromamba create -qy -p "$tools/python-3.9" -c conda-forge python=3.9 pip pytest setuptools wheel
+			alone micromamba create -qy -p "$tools/python-3.9" -c conda-forge python=3.9 eventlet gevent pip pytest setuptools wheel
 		return
 	fi
 	for python in python3 /usr/bin/python3; do
 		"$python" -c "$modules" 2>/dev/null && return
 	done
-	apt_install python3-pip python3-pytest python3-setuptools python3-wheel
+	apt_install python3-eventlet python3-gevent python3-pip python3-pytest python3-setuptools python3-wheel
 }
 
 # need_test_tools provides the programs without which tests of the main module skip themselves.

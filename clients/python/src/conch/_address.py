@@ -16,6 +16,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from ._errors import ConchError
+from ._green import original
 
 UNIX = "unix:"
 ADDR_FILE = Path("/etc/conch/addr")
@@ -141,10 +142,10 @@ def _is_own(directory: Path, machine: str) -> bool:
         return False
     try:
         host = host_and_port(str(keys.get("addr")))[0]
-        family, kind, _, _, place = socket.getaddrinfo(
+        family, kind, _, _, place = original("socket", "getaddrinfo")(
             host, 0, type=socket.SOCK_DGRAM, flags=socket.AI_NUMERICHOST
         )[0]
-        with socket.socket(family, kind) as probe:
+        with original("socket", "socket")(family, kind) as probe:
             probe.bind(place)
     except (OSError, ValueError, ConchError):
         return False

@@ -29,8 +29,9 @@ T = TypeVar("T")
 class AsyncConch(BaseConch):
     """A connection to a cluster for asyncio, with the arguments of `Conch`.
 
-    `async with` opens a session, and raises NoPeer if no peer answers. Otherwise the first call
-    opens it. Any task of any event loop can use the client, and every call can be cancelled.
+    `async with` opens a session, and raises NoPeer if no peer answers. Without that statement, or
+    with lazy, the first call opens the session. Any task of any event loop can use the client, and
+    every call can be cancelled.
     """
 
     def __init__(
@@ -43,8 +44,9 @@ class AsyncConch(BaseConch):
         alone: bool = False,
         eager: bool = False,
         credential: str | None = None,
+        lazy: bool = False,
     ):
-        super().__init__(addr, ttl, label, tls, alone, eager, credential)
+        super().__init__(addr, ttl, label, tls, alone, eager, credential, lazy)
 
     def lock(
         self,
@@ -174,7 +176,8 @@ class AsyncConch(BaseConch):
         await _loop.finish_async(self._closing())
 
     async def __aenter__(self) -> AsyncConch:
-        await _loop.run_async(self._client.session)
+        if not self._lazy:
+            await _loop.run_async(self._client.session)
         return self
 
     async def __aexit__(self, *error: object) -> None:

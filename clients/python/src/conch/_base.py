@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import math
 import os
 import ssl
@@ -69,6 +70,7 @@ class BaseConch:
         alone: bool,
         eager: bool,
         credential: str | None,
+        lazy: bool,
     ):
         if addr is not None and not addr:
             _arguments.warn("addr is empty, so the default is used; give an address, or None")
@@ -80,14 +82,20 @@ class BaseConch:
             for name in _credential.ENV, _credential.FILE_ENV:
                 if name in os.environ:
                     _arguments.warn(f"${name} is empty, so it is not used; set it, or unset it")
-        addrs, learns, credentials = _access(addr, tls, credential)
-        ttl = None if ttl is None else _arguments.seconds("ttl", ttl)
-        self.addr = ",".join(addrs)
-        self.ttl = DEFAULT_TTL if ttl is None else ttl
+        seconds = None if ttl is None else _arguments.seconds("ttl", ttl)
+
+        @functools.cache
+        def settings() -> Settings:
+            addrs, learns, credentials = _access(addr, tls, credential)
+            follows = not (addr or credentials or os.environ.get("CONCH_ADDR")) and len(addrs) == 1
+            return Settings(addrs, credentials, seconds, label, alone, eager, learns, follows)
+
+        if not lazy:
+            settings()
+        self.ttl = DEFAULT_TTL if seconds is None else seconds
         self.label = label
         self.closed = False
-        follows = not (addr or credentials or os.environ.get("CONCH_ADDR")) and len(addrs) == 1
-        self._settings = Settings(addrs, credentials, ttl, label, alone, eager, learns, follows)
+        self._settings, self._lazy = settings, lazy
         self._clients: dict[int, Client] = {}
         self._closer: int | None = None  # It is the thread that has called close.
         # Every hold refers to its client, so a client is only collected when it holds nothing.
@@ -95,11 +103,16 @@ class BaseConch:
         finalizer = weakref.finalize(self, _close_later, self._clients)
         finalizer.atexit = False  # type: ignore[misc, unused-ignore]
 
+    @functools.cached_property
+    def addr(self) -> str:
+        """The addresses of the peers, with commas between them."""
+        return ",".join(self._settings().addrs)
+
     @property
     def _client(self) -> Client:
         """The state for this process. A forked child has sessions of its own."""
         pid = os.getpid()
-        client = self._clients.get(pid) or self._clients.setdefault(pid, Client(self._settings))
+        client = self._clients.get(pid) or self._clients.setdefault(pid, Client(self._settings()))
         if self.closed:
             client.closing = True
         return client
@@ -107,7 +120,7 @@ class BaseConch:
     def _closing(self) -> Callable[[], Awaitable[None]]:
         if not self.closed:
             self.closed, self._closer = True, threading.get_ident()
-        return self._client.close
+        return self._client.close if self._clients else lambda: _loop.spawn(asyncio.sleep(0))
 
     def _acquiring(
         self, want: Message, wait: Duration | None, run: Run | None

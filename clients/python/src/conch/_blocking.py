@@ -28,8 +28,8 @@ T = TypeVar("T")
 class Conch(BaseConch):
     """A connection to a cluster, through one peer at a time. Threads can share it.
 
-    It opens a session at once, and raises NoPeer if no peer answers. Close it, or use it in a
-    with statement. One that nothing refers to and that holds no lock closes itself.
+    Unless it is lazy, it opens a session at once, and raises NoPeer if no peer answers. Close it,
+    or use it in a with statement. One that nothing refers to and that holds no lock closes itself.
 
     Args:
         addr: unix:PATH or HOST:PORT. Several addresses of one cluster are given as a list, or
@@ -48,6 +48,8 @@ class Conch(BaseConch):
         credential: The secret that `conch invite --client` prints. It replaces tls, and has the
             addresses of the peers. The default is $CONCH_CREDENTIAL, or the file that
             $CONCH_CREDENTIAL_FILE names.
+        lazy: Leaves it to the first call to find the address, read the credential and connect.
+            So a module can make its client at import, even where no peer runs.
     """
 
     def __init__(
@@ -60,8 +62,11 @@ class Conch(BaseConch):
         alone: bool = False,
         eager: bool = False,
         credential: str | None = None,
+        lazy: bool = False,
     ):
-        super().__init__(addr, ttl, label, tls, alone, eager, credential)
+        super().__init__(addr, ttl, label, tls, alone, eager, credential, lazy)
+        if lazy:
+            return
         try:
             _loop.run(self._client.session)
         except BaseException:
@@ -276,9 +281,9 @@ class Conch(BaseConch):
     def session(self) -> str | None:
         """The name of the latest session, for `call`. Keep it secret.
 
-        It is None only in a forked child that has not used the client yet.
+        It is None only before the first call of a lazy client, or of a forked child.
         """
-        return self._client.session_id
+        return self._client.session_id if self._clients else None
 
     def call(self, name: str, timeout: float | None = 5.0, **fields: object) -> dict[str, Any]:
         """Call a method of the service Locks with the fields of its JSON request."""

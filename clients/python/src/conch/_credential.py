@@ -1,6 +1,7 @@
 """The one string with which a remote client finds a cluster and proves who it is.
 
-The Go package internal/access/credential describes the format. No error contains a part of the string.
+The Go package internal/access/credential describes the format. No error contains a part of the
+string.
 """
 
 from __future__ import annotations

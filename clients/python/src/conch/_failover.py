@@ -1,8 +1,8 @@
 """Decides through which peer a client works, and when its holds move.
 
-This is the pure state machine of docs/internals/protocol.md, ported from client/internal/failover, whose
-comments give the reasons for its rules. The tests replay that package's recorded runs, so change
-both.
+This is the pure state machine of docs/internals/protocol.md, ported from client/internal/failover,
+whose comments give the reasons for its rules. The tests replay that package's recorded runs, so
+change both.
 """
 
 from __future__ import annotations

@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import NamedTuple
 
 from ._address import UNIX, host_and_port
+from ._green import original
 from ._loop import new_socket
 from ._tls import Credentials
 
@@ -51,7 +52,7 @@ class Connection:
             return cls("localhost", *await _open_unix(target.addr.removeprefix(UNIX), dialed))
         host, port = host_and_port(target.addr)
         flags = socket.AI_NUMERICHOST
-        family, _, _, _, place = socket.getaddrinfo(target.ip, port, flags=flags)[0]
+        family, *_, place = original("socket", "getaddrinfo")(target.ip, port, flags=flags)[0]
         sock = new_socket(family)
         try:
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

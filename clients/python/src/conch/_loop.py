@@ -10,16 +10,14 @@ import asyncio
 import atexit
 import contextlib
 import os
-import queue
-import selectors
 import socket
 import sys
-import threading
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
 from ._errors import ConchError
+from ._green import new_selector, original, start_thread, wait_for
 
 T = TypeVar("T")
 
@@ -31,9 +29,9 @@ class _Thread:
 
     def __init__(self) -> None:
         self.pid = os.getpid()
-        self.starting = threading.RLock()
+        self.starting = original("_thread", "RLock")()
         self.loop: asyncio.AbstractEventLoop | None = None
-        self.thread: threading.Thread | None = None
+        self.ident: int | None = None
         self.tasks: set[asyncio.Future[Any]] = set()  # The loop itself keeps only weak references.
         self.urgent: set[asyncio.Future[Any]] = set()
         self.sockets: weakref.WeakSet[socket.socket] = weakref.WeakSet()
@@ -41,13 +39,14 @@ class _Thread:
     def start(self) -> asyncio.AbstractEventLoop:
         with self.starting:
             if self.loop is None:
-                # Unlike epoll and kqueue, poll has no state that a forked child would share.
-                selector = getattr(selectors, "PollSelector", selectors.SelectSelector)()
-                loop = asyncio.SelectorEventLoop(selector)
-                self.thread = threading.Thread(target=loop.run_forever, name="conch", daemon=True)
-                self.thread.start()
+                loop = asyncio.SelectorEventLoop(new_selector())
+                start_thread(lambda: self._run(loop), "conch")
                 self.loop = loop
             return self.loop
+
+    def _run(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.ident = original("_thread", "get_ident")()
+        loop.run_forever()
 
 
 _threads = [_Thread()]  # The last one is that of this process. The others are its ancestors'.
@@ -82,7 +81,7 @@ if sys.platform != "win32":
 
 def new_socket(family: int, kind: int = socket.SOCK_STREAM) -> socket.socket:
     """Return a non-blocking socket that a forked child does not keep."""
-    sock = socket.socket(family, kind)
+    sock: socket.socket = original("socket", "socket")(family, kind)
     _own().sockets.add(sock)
     sock.setblocking(False)
     return sock
@@ -131,7 +130,7 @@ def post(work: Callable[[], object]) -> None:
 
 def _can_wait() -> bool:
     """Report whether the thread can work while the caller waits. In __del__, it may not."""
-    return not sys.is_finalizing() and threading.current_thread() is not _own().thread
+    return not sys.is_finalizing() and original("_thread", "get_ident")() != _own().ident
 
 
 class _Errand(Generic[T]):
@@ -141,7 +140,10 @@ class _Errand(Generic[T]):
         self._work, self._undo = work, undo
         self._task: asyncio.Future[T] | None = None
 
-    def start(self, deliver: Callable[[asyncio.Future[T]], object]) -> None:
+    def submit(self, deliver: Callable[[asyncio.Future[T]], None]) -> None:
+        post(lambda: self._start(deliver))
+
+    def _start(self, deliver: Callable[[asyncio.Future[T]], object]) -> None:
         try:
             self._task = asyncio.ensure_future(self._work())
         except Exception as error:
@@ -168,12 +170,9 @@ def run(work: Callable[[], Awaitable[T]], undo: Callable[[T], object] | None = N
     """
     if not _can_wait():
         raise ConchError("a finalizer cannot wait for a peer")
-    # Unlike Event and Future, this queue has no mutex that an interrupt could leave locked.
-    outcome: queue.SimpleQueue[asyncio.Future[T]] = queue.SimpleQueue()
     errand = _Errand(work, undo)
     try:
-        post(lambda: errand.start(outcome.put))
-        return outcome.get().result()
+        return wait_for(errand.submit).result()
     except BaseException:
         post(errand.abandon)
         raise
@@ -198,7 +197,7 @@ async def run_async(
     outcome: asyncio.Future[asyncio.Future[T]] = caller.create_future()
     errand = _Errand(work, undo)
     try:
-        post(lambda: errand.start(lambda task: resolve(outcome, task)))
+        errand.submit(lambda task: resolve(outcome, task))
         return (await outcome).result()
     except BaseException:
         post(errand.abandon)

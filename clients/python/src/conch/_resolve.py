@@ -13,12 +13,12 @@ import os
 import re
 import socket
 import struct
-import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from ._clock import now
+from ._green import original, start_thread
 from ._loop import new_socket, resolve, spawn
 from ._waiting import Changes, Interrupted, within
 
@@ -67,9 +67,7 @@ class Resolver:
             return self._flights[host]
         flight = _Flight(asyncio.get_running_loop().create_future(), now() + _PATIENCE)
         # The threads of asyncio's own lookups would keep the process from exiting.
-        threading.Thread(
-            target=lambda: resolve(flight.result, _ask_system(host)), daemon=True
-        ).start()
+        start_thread(lambda: resolve(flight.result, _ask_system(host)), "conch lookup")
         flight.result.add_done_callback(lambda _: self._land(host))
         self._flights[host] = flight
         return flight
@@ -84,7 +82,7 @@ class Resolver:
 
 def _ask_system(host: str) -> list[str] | None:
     try:
-        found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+        found = original("socket", "getaddrinfo")(host, None, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
         return [] if getattr(error, "errno", None) == socket.EAI_NONAME else None
     return list(dict.fromkeys(str(place[0]) for *_, place in found))
@@ -156,7 +154,8 @@ async def _poll(server: str, names: list[str], hear: Callable[[list[str]], None]
 
 
 async def _ask_server(server: str, names: list[str]) -> list[str]:
-    family, *_, place = socket.getaddrinfo(server, _PORT, flags=socket.AI_NUMERICHOST)[0]
+    flags = socket.AI_NUMERICHOST
+    family, *_, place = original("socket", "getaddrinfo")(server, _PORT, flags=flags)[0]
     with new_socket(family, socket.SOCK_DGRAM) as sock:
         sock.connect(place)
         for name in names:

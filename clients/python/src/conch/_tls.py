@@ -52,7 +52,7 @@ class Credentials:
         self._files: tuple[Path, ...] = ()
         self._contents: list[bytes] = []
         self._names = Names()
-        if isinstance(tls, ssl.SSLContext):
+        if not isinstance(tls, TLS):  # gevent and eventlet replace the class ssl.SSLContext.
             if tls.verify_mode != ssl.CERT_REQUIRED:
                 raise ValueError("the SSLContext trusts anybody: set verify_mode to CERT_REQUIRED")
             self._context = tls

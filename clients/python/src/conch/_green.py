@@ -1,0 +1,121 @@
+"""Keeps the package's thread a real one in a program that gevent or eventlet has patched.
+
+As a greenlet, its event loop would seem to run in all other greenlets, and one that never yields
+would stop the renewal of leases. So the thread uses the unpatched standard library, and only its
+callers wait as greenlets. Nothing is decided at import, because servers patch after they fork.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import selectors
+import socket
+import sys
+import threading
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+T = TypeVar("T")
+
+# It begins work on another thread, which later passes the result to the given function, once.
+Begin = Callable[[Callable[[T], None]], None]
+
+
+def _gevent() -> Any:
+    """Return gevent if it has patched the standard library, and otherwise None."""
+    return sys.modules["gevent"] if _lookup("gevent.monkey", "saved") else None
+
+
+def _eventlet() -> Any:
+    """Return eventlet if it has patched the standard library, and otherwise None."""
+    return sys.modules["eventlet"] if _lookup("eventlet.patcher", "already_patched") else None
+
+
+def _lookup(module: str, name: str) -> object:
+    return getattr(sys.modules.get(module), name, None)
+
+
+def original(module: str, name: str) -> Any:
+    """Return an unpatched function or class of the standard library."""
+    if gevent := _gevent():
+        return gevent.monkey.get_original(module, name)
+    if eventlet := _eventlet():
+        return getattr(eventlet.patcher.original(module), name)
+    return getattr(sys.modules.get(module) or importlib.import_module(module), name)
+
+
+def start_thread(work: Callable[[], object], name: str) -> None:
+    """Start a daemon thread of the operating system. No other greenlet runs during the call."""
+    if _gevent() or _eventlet():
+        original("_thread", "start_new_thread")(work, ())
+    else:
+        threading.Thread(target=work, name=name, daemon=True).start()
+
+
+def new_selector() -> selectors.BaseSelector:
+    """Return a selector that, unlike epoll and kqueue, shares no state with a forked child."""
+    if sys.platform == "win32" or not (_gevent() or _eventlet()):
+        return getattr(selectors, "PollSelector", selectors.SelectSelector)()
+
+    # gevent changes the standard class in place, and eventlet deletes it.
+    class PollSelector(selectors._PollLikeSelector):
+        _selector_cls = original("select", "poll")
+        _EVENT_READ = original("select", "POLLIN")
+        _EVENT_WRITE = original("select", "POLLOUT")
+
+    return PollSelector()
+
+
+def wait_for(begin: Begin[T]) -> T:
+    """Wait for a result from another thread. A greenlet lets the others run meanwhile."""
+    # Signal handlers and finalizers can run in the hub, which cannot yield.
+    if (gevent := _gevent()) and gevent.getcurrent() is not gevent.get_hub():
+        return _wait_in_gevent(gevent, begin)
+    if (eventlet := _eventlet()) and eventlet.getcurrent() is not eventlet.hubs.get_hub().greenlet:
+        return _wait_in_eventlet(eventlet, begin)
+    # Unlike Event and Future, this queue has no mutex that an interrupt could leave locked.
+    results = original("queue", "SimpleQueue")()
+    begin(results.put)
+    result: T = results.get()
+    return result
+
+
+def _wait_in_gevent(gevent: Any, begin: Begin[T]) -> T:
+    results: list[T] = []
+    waiter, watcher = gevent.hub.Waiter(), gevent.get_hub().loop.async_()
+
+    def deliver(result: T) -> None:
+        results.append(result)
+        watcher.send()
+
+    def wake() -> None:
+        watcher.close()  # The caller must not close it: it may leave before the result is sent.
+        waiter.switch(None)
+
+    watcher.start(wake)
+    begin(deliver)
+    waiter.get()
+    return results.pop()
+
+
+def _wait_in_eventlet(eventlet: Any, begin: Begin[T]) -> T:
+    results: list[T] = []
+
+    def deliver(result: T) -> None:
+        results.append(result)
+        with writer, contextlib.suppress(OSError):  # The caller may have left.
+            writer.shutdown(socket.SHUT_WR)
+
+    try:  # Another thread can wake eventlet's hub only through a file descriptor.
+        reader, writer = original("socket", "socketpair")()
+    except OSError:
+        begin(results.append)
+    else:
+        with reader:
+            eventlet.hubs.notify_opened(reader.fileno())
+            begin(deliver)
+            eventlet.hubs.trampoline(reader, read=True)
+    while not results:  # A process without free descriptors must still release its locks.
+        eventlet.sleep(0.01)
+    return results.pop()
