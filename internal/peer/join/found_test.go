@@ -42,7 +42,7 @@ func (w *world) wantWaiting(file string, names ...string) string {
 func TestFoundingFile(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		file := foundingFile("a.invalid", "b.invalid", "c.invalid")
-		if why := w.wantWaiting(file, "a", "b"); !strings.Contains(why, "c.invalid:7400") {
+		if why := w.wantWaiting(file, "a", "b"); !strings.Contains(why, "c.invalid:7400") || !strings.Contains(why, "at the same time") {
 			t.Errorf("a waits because: %s", why)
 		}
 		w.start(file, "c", "b", "a", "unlisted")
@@ -68,7 +68,11 @@ func TestOldFileFoundsNothing(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		file := foundingFile("a.invalid", "b.invalid")
 		w.pass(24 * time.Hour)
-		w.wantWaiting(file, "a", "b")
+		for _, hosts := range [][]string{{"a", "b"}, {"b", "a"}, {"b"}} {
+			if why := w.wantWaiting(file, hosts...); !strings.Contains(why, "only within a day") {
+				t.Errorf("the first of %s gives up because: %s", hosts, why)
+			}
+		}
 		if !strings.Contains(w.log.String(), "only within a day") {
 			t.Error("the log lacks the reason")
 		}

@@ -152,12 +152,25 @@ func (j *joiner) round(ctx context.Context) error {
 		return refuse("Invitation", "the invitation is not for the cluster at %s, or that cluster's CA has been replaced: get a new one with conch invite at a member", j.invitation.Addrs[0])
 	case len(reasons) > 0 && !found && j.invitation.Reusable() && !j.invitation.Founds():
 		return errors.New(strings.Join(reasons, "; ") + "; if these members are gone, name another with --via")
+	case len(reasons) > 0 && !found && j.invitation.Founds():
+		return errors.New(strings.Join(reasons, "; ") + "; " + cmp.Or(j.outdated(), "a new cluster starts only while all hosts of the founding file try to join at the same time"))
 	case len(reasons) > 0:
 		return errors.New(strings.Join(reasons, "; "))
+	case j.outdated() != "" && j.former.State != Joined:
+		return errors.New("all hosts are empty, but " + j.outdated())
 	case !j.invitation.Founds() || answers[0]().key != j.keys.Key.fingerprint():
 		return fmt.Errorf("%s has not founded the cluster yet", j.invitation.Addrs[0])
 	}
 	return j.foundFromFile(ctx, answers)
+}
+
+// outdated says why the founding file can no longer found a cluster. It returns "" for any other invitation.
+func (j *joiner) outdated() string {
+	if age := time.Since(j.invitation.Created); j.invitation.Founds() && age.Abs() >= foundingTime {
+		return fmt.Sprintf("the founding file was made at %s, and founds a cluster only within a day of that: "+
+			"check the clock or, if a new cluster is wanted, make a new file with conch invite --new-cluster", j.invitation.Created.UTC().Format(time.RFC3339))
+	}
+	return ""
 }
 
 // findOwnEntry takes the address of a founding file at which this machine has reached itself, unless
@@ -190,10 +203,6 @@ func (j *joiner) foundFromFile(ctx context.Context, answers []func() greeting) e
 			return fmt.Errorf("%s and %s lead to the same machine, so one host has not proven to be empty", other, g.addr)
 		}
 		addrs[g.key] = g.addr
-	}
-	if age := time.Since(j.invitation.Created); age.Abs() >= foundingTime {
-		return fmt.Errorf("all hosts are empty, but the file was made at %s, and founds a cluster only within a day of that: "+
-			"check the clock or, if a new cluster is wanted, make a new file with conch invite --new-cluster", j.invitation.Created.UTC().Format(time.RFC3339))
 	}
 	if time.Since(j.vacancy.opened) < quietTime { // The hosts are asked again after that.
 		sleep(ctx, quietTime-time.Since(j.vacancy.opened))

@@ -64,7 +64,7 @@ func TestMistakes(t *testing.T) {
 		{"a founder does not hear TLS", "InitHearsOldPeers", "vacancy.answer", "[]string{linkProtocol}", `[]string{""}`},
 		{"a silent host counts as empty", "FoundingFile", "joiner.round", "case len(reasons) > 0:", "case false:"},
 		{"every host founds", "OnlyTheFirstHostFounds", "joiner.round", " || answers[0]().key != j.keys.Key.fingerprint()", ""},
-		{"an old file founds", "OldFileFoundsNothing", "joiner.foundFromFile", "age.Abs() >= foundingTime", "age < 0"},
+		{"an old file founds", "OldFileFoundsNothing", "joiner.outdated", "age.Abs() >= foundingTime", "age < 0"},
 		{"one machine answers for two hosts", "OneMachineDoesNotAnswerForAnother", "joiner.foundFromFile", "; twice {", "; twice && false {"},
 		{"a member without its state founds", "MemberWithoutItsStateFile", "Found", "e.former.State == Joined", "false"},
 		{"a member without its state founds from a file", "MemberWithoutItsStateFile", "joiner.foundFromFile", "j.former.State == Joined", "false"},
