@@ -48,9 +48,10 @@ func (s *setup) joinAgain(cmd *cobra.Command, invitation invite.Invitation) erro
 	case name != "" && name != s.info.Name:
 		return fmt.Errorf("%s. For a second peer on this machine, give it a state directory of its own with --dir", s.alreadyMember())
 	}
-	s.announce("%s is already a member of this cluster, at %s.")
+	const already = "%s is already a member of this cluster, at %s."
 	unfit := s.load(cmd) // A peer that runs does not mind what has become of its files.
 	if s.running() {
+		s.announce(cmd, already, s.info.Name, s.info.Addr)
 		s.out.Printf("Its peer is running, so nothing was changed. If the peer cannot find the cluster, stop it and repeat this command.")
 		return nil
 	}
@@ -60,5 +61,6 @@ func (s *setup) joinAgain(cmd *cobra.Command, invitation invite.Invitation) erro
 	if err := s.enroll(cmd, s.join); err != nil {
 		return err
 	}
+	s.announce(cmd, already, s.info.Name, s.info.Addr)
 	return s.start(cmd)
 }

@@ -66,7 +66,7 @@ func (s *setup) runInit(cmd *cobra.Command, local bool) error {
 	if err != nil {
 		return err
 	}
-	s.announce("%s has started a new cluster at %s.")
+	s.announce(cmd, "%s has started a new cluster at %s.", s.info.Name, s.info.Addr)
 	s.printInvitation(cmd, invitation)
 	return s.start(cmd)
 }
@@ -75,6 +75,9 @@ func (s *setup) runInit(cmd *cobra.Command, local bool) error {
 func (s *setup) mayFound(cmd *cobra.Command) error {
 	switch d := s.state; {
 	case d.State == statedir.Member && !settings.UnfinishedIn(s.dir).Is(s.note):
+		if s.out.JSON { // A tool can then tell this refusal from a failure.
+			s.memberEvent(false).Print(s.out.Out)
+		}
 		next := "Its peer is not running: start it with " + d.Command("peer")
 		if d.Local {
 			next = "That cluster is local, and admits no machines"

@@ -87,7 +87,7 @@ func (s *setup) runJoin(cmd *cobra.Command, args []string) error {
 	if err := s.enroll(cmd, s.join); err != nil {
 		return err
 	}
-	s.announce("%s has joined the cluster, at %s.")
+	s.announce(cmd, "%s has joined the cluster, at %s.", s.info.Name, s.info.Addr)
 	return s.start(cmd)
 }
 

@@ -12,15 +12,16 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/sys/outfile"
+	"github.com/conchlock/conch/internal/text/tomlfile"
 )
 
 // keepSettings writes the flags that later starts need into the configuration file.
 func (s *setup) keepSettings() (err error) {
-	path := cmp.Or(s.request.File, filepath.Join(s.dir, settings.FileName))
-	if len(s.note.Unsaved) > 0 || s.service != nil && s.settings.File.Path == "" { // The service needs a file.
+	if len(s.unsaved()) > 0 || s.service != nil && s.settings.File.Path == "" { // The service needs a file.
+		s.changed = true
 		var text []byte
 		if text, err = withSettings(s.settings.File.Text, s.note.Unsaved); err == nil {
-			err = writeFile(path, text)
+			err = writeFile(s.configFile(), text)
 		}
 	}
 	if err != nil {
@@ -28,6 +29,22 @@ func (s *setup) keepSettings() (err error) {
 	}
 	s.note.Unsaved = nil
 	return s.service.asItsUser(func() error { return s.note.Write(s.dir) })
+}
+
+// unsaved returns the names of the given settings that belong into the configuration file, and differ from it.
+func (s *setup) unsaved() (names []string) {
+	text, _ := os.ReadFile(s.configFile()) // The start of the peer reports a file that cannot be used.
+	_, saved, _ := tomlfile.Parse(s.configFile(), text)
+	for name, value := range s.note.Unsaved {
+		if saved[name] != value {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (s *setup) configFile() string {
+	return cmp.Or(s.request.File, filepath.Join(s.dir, settings.FileName))
 }
 
 // withSettings returns a configuration file that begins with some settings, followed by a text without their keys.

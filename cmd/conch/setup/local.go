@@ -8,7 +8,6 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/server/inbound"
 	"github.com/conchlock/conch/internal/sys/statedir"
 )
@@ -35,7 +34,7 @@ func (s *setup) runLocal(cmd *cobra.Command) error {
 		if !exists {
 			return fmt.Errorf("nothing was changed: a peer still runs on %s. Its programs may hold locks, so stop it, and repeat this command", s.dir)
 		}
-		s.announceLocal("This machine's local cluster is already running, so nothing was changed.")
+		s.announceLocal(cmd, "This machine's local cluster is already running, so nothing was changed.")
 		return nil
 	}
 	if err := s.enroll(cmd, func(ctx context.Context) error {
@@ -45,9 +44,9 @@ func (s *setup) runLocal(cmd *cobra.Command) error {
 		return err
 	}
 	if exists {
-		s.announceLocal("This machine already has a local cluster.")
+		s.announceLocal(cmd, "This machine already has a local cluster.")
 	} else {
-		s.announceLocal("Created a local cluster.")
+		s.announceLocal(cmd, "Created a local cluster.")
 	}
 	return s.start(cmd)
 }
@@ -72,6 +71,6 @@ func serviceIsMember() bool {
 	return d.State == statedir.Member || inbound.Serves(statedir.ServiceSocket)
 }
 
-func (s *setup) announceLocal(text string) {
-	s.out.Tell(show.Event{Kind: "member", Peer: s.info.Name}, "%s Its locks exclude only this machine's programs.", text)
+func (s *setup) announceLocal(cmd *cobra.Command, text string) {
+	s.announce(cmd, "%s Its locks exclude only this machine's programs.", text)
 }

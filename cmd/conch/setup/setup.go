@@ -41,6 +41,7 @@ type setup struct {
 	request  settings.Request
 	settings settings.Peer
 	note     settings.Unfinished // of this run
+	changed  bool                // The command has changed the member or its settings.
 }
 
 const whereItRuns = "If you are root and the systemd service of Conch is installed, the command enables and starts\n" +
@@ -100,15 +101,17 @@ func (s *setup) inspect() (err error) {
 }
 
 // running reports whether the machine's peer answers at its socket.
-func (s *setup) running() bool {
+func (s *setup) running() bool { return inbound.Serves(s.socket()) }
+
+func (s *setup) socket() string {
 	if s.service != nil {
-		return inbound.Serves(serviceSocket)
+		return serviceSocket
 	}
 	dir := s.dir
 	if dir == "" {
 		dir, _ = statedir.Default() // Inspect reports that error.
 	}
-	return inbound.Serves(cmp.Or(s.settings.Socket, filepath.Join(dir, local.SocketName)))
+	return cmp.Or(s.settings.Socket, filepath.Join(dir, local.SocketName))
 }
 
 // load reads and checks the settings, with the rights that the peer will have.
@@ -150,7 +153,9 @@ func (s *setup) enroll(cmd *cobra.Command, enter func(context.Context) error) er
 		if err := join.Reuse(s.state, func() error { return enter(cmd.Context()) }); err != nil {
 			return s.settings.Explain(err)
 		}
+		before := s.info
 		s.info, err = join.Inspect(s.dir)
+		s.changed = s.state.State != statedir.Member || s.info != before
 		return err
 	})
 	if err == nil {
@@ -172,12 +177,6 @@ func (s *setup) releasePorts() {
 	if s.settings.Reserved != nil {
 		_ = s.settings.Reserved.Close() // The peer may have closed it.
 	}
-}
-
-// announce says that the machine is a member. The format takes its name and its address.
-func (s *setup) announce(format string) {
-	info := s.info
-	s.out.Tell(show.Event{Kind: "member", Peer: info.Name, Addr: info.Addr}, format, info.Name, info.Addr)
 }
 
 func (s *setup) alreadyMember() string {

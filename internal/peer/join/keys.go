@@ -1,6 +1,7 @@
 package join
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"encoding/json"
@@ -43,6 +44,9 @@ type Info struct {
 	CA         algo.Key `json:"ca,omitzero"`     // the latest one whose key it has
 	Local      bool     `json:"local,omitempty"` // See algo.Policy.Local.
 }
+
+// ListenAddr returns where the member listens, unless it is given another address.
+func (i Info) ListenAddr() string { return cmp.Or(i.Listen, listenFor(i.Addr)) }
 
 // keys is the content of File.
 type keys struct {
