@@ -49,16 +49,39 @@ func health(out io.Writer, s *conch.Status) {
 		return
 	}
 	fmt.Fprintf(out, "locks can be acquired: %s\n", s.Summary())
-	for _, v := range h.Voters {
+	for _, text := range missingVotes(s) {
+		fmt.Fprintf(out, "WARNING: %s\n", text)
+	}
+	warnings(out, h)
+}
+
+// missingVotes says which of the other voters do not vote, and why.
+func missingVotes(s *conch.Status) (texts []string) {
+	for _, v := range s.Health.Voters {
 		switch {
 		case v.Votes || v.Name == s.Name:
 		case v.State == view.MemberDown:
-			fmt.Fprintf(out, "WARNING: voter %s is down: %s\n", v.Name, cmp.Or(v.Reason, "it is not connected"))
+			texts = append(texts, fmt.Sprintf("voter %s is down: %s", v.Name, cmp.Or(v.Reason, "it is not connected")))
 		default:
-			fmt.Fprintf(out, "WARNING: voter %s does not vote: %s\n", v.Name, v.Reason)
+			texts = append(texts, fmt.Sprintf("voter %s does not vote: %s", v.Name, v.Reason))
 		}
 	}
-	warnings(out, h)
+	return texts
+}
+
+// Alarms returns what Status marks with NOT READY or WARNING.
+func Alarms(s *conch.Status, v *view.View) (alarms []string) {
+	if !s.Health.Ready {
+		alarms = append(alarms, fmt.Sprintf("peer %s is not ready: %s", s.Name, s.Health.Reason))
+	}
+	if s.Health.Majority {
+		alarms = append(alarms, missingVotes(s)...)
+	}
+	alarms = append(alarms, s.Health.Warnings...)
+	for _, w := range v.Warnings {
+		alarms = append(alarms, w.String())
+	}
+	return alarms
 }
 
 func warnings(out io.Writer, h view.Health) {
