@@ -76,6 +76,7 @@ const Everyday = "everyday"
 // Main runs the command line of this process, and ends the process. The context of the
 // command ends at the first interrupt, or when the terminal is closed.
 func Main(root *cobra.Command) {
+	cobra.MousetrapHelpText = "" // Otherwise cobra refuses a start by Windows Explorer, as from the Startup folder.
 	code, by := Run(interruptible(), root, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	if by != 0 {
 		command.Die(by)
