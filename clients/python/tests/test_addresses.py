@@ -210,3 +210,17 @@ def test_clients_of_a_credential_spread():
     assert len(orders(lambda: _cluster.Cluster(addrs, None, learns=True))) == 6
     assert len(orders(learned)) == 6
     assert orders(lambda: _cluster.Cluster(addrs, None)) == {tuple(addrs)}
+
+
+def test_list_with_line_breaks_and_spaces():
+    text = "\ufeffunix:/my dir/s\r\n\r\nunix:/t a:1 , b:1,\n"
+    assert _address.split(text) == ["unix:/my dir/s", "unix:/t", "a:1", "b:1"]
+
+
+def test_long_host_name(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    parent, host = (tmp_path / ("p" * 40)).relative_to(tmp_path), "h" * 63
+    assert _address._host_dir(parent, host) == parent / "98918cd4"  # as in Go
+    (parent / host).mkdir(parents=True)
+    (parent / host / "state.db").touch()
+    assert _address._host_dir(parent, host) == parent / host

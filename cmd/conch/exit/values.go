@@ -40,7 +40,11 @@ func AddReaders(flags *pflag.FlagSet) { flags.VisitAll(addReader) }
 
 // addReader gives a flag the reader for its type.
 func addReader(f *pflag.Flag) {
-	if _, done := f.Value.(*value); done {
+	switch v := f.Value.(type) {
+	case *value, *listValue:
+		return
+	case pflag.SliceValue:
+		addListReader(f, v)
 		return
 	}
 	var read reader
@@ -123,7 +127,10 @@ func readPath(text string) (string, string, error) {
 // Doubt returns a warning if the value that a flag was given may not be what the user meant, and
 // otherwise "". The warning continues after the name of the flag.
 func Doubt(f *pflag.Flag) string {
-	if v, ok := f.Value.(*value); ok {
+	switch v := f.Value.(type) {
+	case *value:
+		return v.warning
+	case *listValue:
 		return v.warning
 	}
 	return ""

@@ -7,11 +7,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/sys/statedir"
 	"github.com/conchlock/conch/internal/text/tomlfile"
 )
 
 // FileName is the configuration file in the state directory of a member.
-const FileName = "conch.toml"
+const FileName = statedir.ConfigFile
 
 // File is the configuration file of a peer. Its keys are the names of flags, and their values go
 // through the flags, so both are checked in the same way.

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Names says who a certificate is for. The zero value takes the one SPIFFE ID of a certificate,
@@ -58,15 +60,12 @@ func ParseNames(patterns, domains string) (n Names, err error) {
 	return n, nil
 }
 
-// list splits a text at its commas. An empty item is kept, so that it is refused.
-func list(text string) (items []string) {
-	if text == "" {
-		return nil
+// list returns the entries of a setting. A blank setting has an empty entry, so that it is refused.
+func list(text string) []string {
+	if entries := words.Split(text); entries != nil || text == "" {
+		return entries
 	}
-	for item := range strings.SplitSeq(text, ",") {
-		items = append(items, strings.TrimSpace(item))
-	}
-	return items
+	return []string{""}
 }
 
 func parsePattern(text string) (p pattern, err error) {

@@ -4,28 +4,31 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/access/secret"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // MaxVia is the largest number of addresses that an operator may give with --via.
 const MaxVia = 3
 
-// ParseVia reads the value of --via: addresses that are separated by commas, or "" for none. Each is
+// ParseVia reads the value of --via: a list of addresses, or "" for none. Each is
 // HOST:PORT, or HOST with a default port.
 func ParseVia(text, port string) (addrs []string, err error) {
+	hosts := words.Split(text)
 	switch {
 	case text == "":
 		return nil, nil
 	case Looks(text) || secret.In(text):
 		return nil, errors.New("a secret was given in place of an address")
-	case strings.Count(text, ",") >= MaxVia:
+	case len(hosts) == 0:
+		return nil, errors.New("the list has no address")
+	case len(hosts) > MaxVia:
 		return nil, fmt.Errorf("give at most %d addresses", MaxVia)
 	}
-	for host := range strings.SplitSeq(text, ",") {
-		addr := WithPort(strings.TrimSpace(host), port)
+	for _, host := range hosts {
+		addr := WithPort(host, port)
 		if err := discovery.CheckAddr(addr); err != nil {
 			return nil, err
 		}

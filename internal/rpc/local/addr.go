@@ -5,64 +5,66 @@ package local
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/access/credential"
 	"github.com/conchlock/conch/internal/access/secret"
+	"github.com/conchlock/conch/internal/sys/statedir"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 const (
 	// UnixPrefix begins the address of a peer's socket.
 	UnixPrefix = "unix:"
 	// SocketName is what a peer's socket is called, in its directory.
-	SocketName = "conch.sock"
+	SocketName = statedir.SocketFile
 )
 
 // IsTCP reports whether a single address is HOST:PORT.
 func IsTCP(addr string) bool { return !strings.HasPrefix(addr, UnixPrefix) }
 
-// Split returns the addresses in a list, or what is wrong with one of them. A comma in the path
-// of a socket separates nothing, unless another address follows it and no file has that path.
+// Split returns the addresses in a list, or what is wrong with one of them.
 func Split(list string) (addrs []string, err error) {
 	if secret.In(list) {
 		return nil, errors.New("an invitation or a credential is given in place of an address; a credential goes into " + credential.Env)
 	}
-	for parts := strings.Split(list, ","); len(parts) > 0; {
-		parts[0] = strings.TrimLeft(parts[0], " ")
-		n := 1
-		if !IsTCP(parts[0]) {
-			n = pathParts(parts)
-		}
-		addr := strings.Join(parts[:n], ",")
+	for rest, more := list, true; more; {
+		var addr string
+		addr, rest, more = cutAddr(rest)
 		if addr == "" {
 			return nil, fmt.Errorf("the list %q has an empty address: remove a comma", list)
 		}
 		if err := checkAddr(addr); err != nil {
 			return nil, err
 		}
-		if parts = parts[n:]; !slices.Contains(addrs, addr) {
+		if !slices.Contains(addrs, addr) {
 			addrs = append(addrs, addr)
 		}
 	}
 	return addrs, nil
 }
 
-// pathParts returns how many of the parts make up the address of the socket that they begin with.
-func pathParts(parts []string) int {
-	for n := len(parts); n > 1; n-- {
-		if _, err := os.Lstat(strings.Join(parts[:n], ",")[len(UnixPrefix):]); err == nil {
-			return n
+// cutAddr is words.Cut for a list that may begin with a socket. A comma or a space in the socket's path
+// separates nothing, unless another address follows it and no file has that path.
+func cutAddr(list string) (addr, rest string, more bool) {
+	if addr, rest, more = words.Cut(list); IsTCP(addr) {
+		return addr, rest, more
+	}
+	list = list[strings.Index(list, UnixPrefix):]
+	addr, rest, more = list, "", false
+	for end := len(list); ; { // The longest path that exists wins, and otherwise the shortest.
+		if end = strings.LastIndexAny(list[:end], ", \t\r\n"); end < 0 || exists(addr[len(UnixPrefix):]) {
+			return addr, rest, more
+		}
+		_, after, follows := words.Cut(UnixPrefix + list[end:])
+		next, _, _ := words.Cut(after)
+		isAddr := !IsTCP(next) || checkAddr(next) == nil && !strings.Contains(next, "/")
+		if !follows || isAddr || list[end] == '\r' || list[end] == '\n' {
+			addr, rest, more = list[:end], after, follows
 		}
 	}
-	for i, part := range parts[1:] {
-		if part = strings.TrimLeft(part, " "); !IsTCP(part) || checkAddr(part) == nil && !strings.Contains(part, "/") {
-			return i + 1
-		}
-	}
-	return len(parts)
 }
 
 // checkAddr returns what is wrong with a single address.

@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/sys/neterr"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 const (
 	// maxSocket is how long the path of a unix socket may be, in bytes, on every
 	// system that matters.
-	maxSocket = 103
+	maxSocket = statedir.MaxSocket
 	// privateMode is the mode of a socket that only its user reaches.
 	privateMode os.FileMode = 0o600
 	// lockSuffix is what the file of a socket's lock has after the name of the socket.

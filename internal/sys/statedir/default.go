@@ -34,7 +34,28 @@ func Default() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return own(filepath.Join(home, ".conch", strings.ToLower(host)), MachineID()), nil
+	return own(hostDir(filepath.Join(home, ".conch"), strings.ToLower(host)), MachineID()), nil
+}
+
+const (
+	// SocketFile is the peer's socket, and ConfigFile its configuration, unless it is given others.
+	SocketFile = "conch.sock"
+	ConfigFile = "conch.toml"
+	// MaxSocket is how many bytes the path of a Unix socket may have on every system.
+	MaxSocket = 103
+)
+
+// hostDir returns the directory that is named after a host. A hash takes the place of a name that leaves
+// no room for the socket. A directory that is in use stays.
+func hostDir(parent, host string) string {
+	sum := sha256.Sum256([]byte(host))
+	full, short := filepath.Join(parent, host), filepath.Join(parent, hex.EncodeToString(sum[:4]))
+	fits := func(dir string) bool { return len(filepath.Join(dir, SocketFile)) <= MaxSocket }
+	inUse := slices.ContainsFunc([]string{KeysFile, StateFile, ConfigFile}, Dir{Path: full}.Has)
+	if !inUse && (fits(short) && !fits(full) || Dir{Path: short}.Has(KeysFile)) {
+		return short
+	}
+	return full
 }
 
 // own returns the directory of the machine with an ID, given the one that is named after its host. The

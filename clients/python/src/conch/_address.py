@@ -21,7 +21,9 @@ from ._green import original
 UNIX = "unix:"
 ADDR_FILE = Path("/etc/conch/addr")
 MACHINE_ID_FILE = Path("/etc/machine-id")
+SEPARATOR = re.compile(r"(\s*,\s*|\s+)")  # between the entries of a list
 
+_MAX_SOCKET = 103  # bytes in the path of a socket
 _SOCKET = "conch.sock"
 _KEYS = "member.json"
 _HOST_PORT = re.compile(r"(?:\[([\w:.%-]+)\]|([\w.-]+)):([0-9]{1,5})")
@@ -80,7 +82,7 @@ def _default_dir() -> Path | None:
     home = Path(os.path.expanduser("~"))
     if not home.is_absolute():
         return None
-    named, machine = home / ".conch" / socket.gethostname().lower(), _machine_id()
+    named, machine = _host_dir(home / ".conch", socket.gethostname().lower()), _machine_id()
     if _is_settled(named) or os.path.exists(named / _KEYS):
         return named
     try:
@@ -89,6 +91,15 @@ def _default_dir() -> Path | None:
         return named
     own = [d for d in others if _is_own(d, machine)] if machine else _only_local(others)
     return own[0] if len(own) == 1 and not _hides_member(own[0], others, machine) else named
+
+
+def _host_dir(parent: Path, host: str) -> Path:
+    """Return the directory named after a host, or after its hash if a socket would not fit."""
+    full, short = parent / host, parent / hashlib.sha256(os.fsencode(host)).hexdigest()[:8]
+    if any(os.path.exists(full / name) for name in (_KEYS, "state.db", "conch.toml")):
+        return full
+    too_long = len(os.fsencode(short / _SOCKET)) <= _MAX_SOCKET < len(os.fsencode(full / _SOCKET))
+    return short if too_long or os.path.exists(short / _KEYS) else full
 
 
 def _hides_member(found: Path, directories: list[Path], machine: str) -> bool:
@@ -219,15 +230,15 @@ def split(addr: str | Sequence[str]) -> list[str]:
 
 
 def _split_list(text: str) -> list[str]:
-    """Split at commas, except for those in the path of a socket."""
+    """Split at commas and white space, except for those in the path of a socket."""
     if text.startswith(UNIX) and os.path.lexists(text.removeprefix(UNIX)):
         return [text]
-    addrs: list[str] = []
-    for part in text.split(","):
-        one = part.lstrip()
-        begins = not one or one.startswith(UNIX) or _HOST_PORT.fullmatch(one)
-        if addrs and addrs[-1].startswith(UNIX) and not begins:
-            addrs[-1] += "," + part
+    first, *rest = SEPARATOR.split(re.sub(r"^[\s\ufeff]+|\s*,?\s+\Z", "", text))
+    addrs = [first]
+    for separator, one in zip(rest[::2], rest[1::2]):
+        begins = not one or "\n" in separator or one.startswith(UNIX) or _HOST_PORT.fullmatch(one)
+        if addrs[-1].startswith(UNIX) and not begins:
+            addrs[-1] += separator + one
         else:
             addrs.append(one)
     return addrs

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
+from ._address import SEPARATOR
 from ._errors import ConchError
 
 _PATTERN = re.compile(r"([^{}*]*)\{(peer|program)\}([^{}*]*)")
@@ -63,4 +64,4 @@ class Names:
 
 
 def _items(text: str | None) -> list[str]:
-    return [item.strip() for item in text.split(",")] if text else []
+    return SEPARATOR.split(text.strip())[::2] if text else []
