@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 
@@ -22,15 +23,21 @@ func guarded(address string, files, api http.Handler) (secret string, h http.Han
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "Open the address that conch has printed, with everything behind the last slash.", http.StatusNotFound)
 	})
-	_, port, _ := net.SplitHostPort(address)
 	sameOrigin := http.NewCrossOriginProtection().Handler(mux)
 	return secret, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Host != address && r.Host != "localhost:"+port {
-			http.Error(w, "This page is served at "+address+".", http.StatusForbidden)
+		if !isLoopback(r.Host) {
+			http.Error(w, "This page is served at "+address+". Through a tunnel, open it at localhost.", http.StatusForbidden)
 			return
 		}
 		sameOrigin.ServeHTTP(w, r)
 	})
+}
+
+// isLoopback reports whether the host of a request is one that no other site can have. Any port will do,
+// because a tunnel has its own.
+func isLoopback(host string) bool {
+	name := (&url.URL{Host: host}).Hostname()
+	return strings.EqualFold(name, "localhost") || net.ParseIP(name).IsLoopback()
 }
 
 // maxRequest is more than the longest run takes.

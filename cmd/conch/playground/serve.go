@@ -67,7 +67,7 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 		return nil, exit.Usage("--listen %q: write HOST:PORT, as in 127.0.0.1:8080", address)
 	}
 	if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return nil, exit.Usage("--listen %s: use an address of the loopback interface, as in 127.0.0.1:8080; to show the page to others, use --site", address)
+		return nil, exit.Usage("--listen %s: use an address of the loopback interface, as in 127.0.0.1:8080; reach it from another machine with ssh -L, or publish the playground with conch play --site", address)
 	}
 	var c net.ListenConfig
 	l, err := c.Listen(ctx, "tcp", address)

@@ -14,7 +14,8 @@ import (
 
 const localHelp = "With --local, the cluster is for development and CI. It is ready at once, listens only on the\n" +
 	"loopback and admits no machines, so its locks exclude only this machine's programs. Repeat the\n" +
-	"command to start its peer again."
+	"command to start its peer again. With --admin and without --serve, every user of this machine can\n" +
+	"read the metrics and the page."
 
 // runLocal is conch init --local. On the member of a local cluster, it makes sure that the peer runs.
 func (s *setup) runLocal(cmd *cobra.Command) error {

@@ -4,8 +4,11 @@ package setup
 
 import (
 	"errors"
+	"net"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -102,5 +105,34 @@ func TestLocalIsRefusedOnAMember(t *testing.T) {
 	says(t, exit.False, "nothing was changed", "init", "--local", "--dir", dir, "--no-start")
 	if info, err := join.Inspect(dir); err != nil || info.State != join.Joined || info.Local {
 		t.Errorf("the member is now %+v, %v", info, err)
+	}
+}
+
+// A local cluster asks for a credential only if it can issue one.
+func TestLocalAdminAddress(t *testing.T) {
+	t.Parallel()
+	free, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	free.Close()
+	for flags, codes := range map[string]map[string]int{
+		"":                                {"/metrics": 200, "/ui/": 200, "/debug/pprof/": 404},
+		"--serve " + free.Addr().String(): {"/metrics": 403, "/ui/": 403, "/debug/pprof/": 403},
+	} {
+		line := []string{"init", "--local", "--dir", system.ShortDir(t), "--admin", "127.0.0.1:0"}
+		p := child.Start(t, child.Self(append(line, strings.Fields(flags)...)...))
+		p.Await("/ui/")
+		addr := regexp.MustCompile(`://127.0.0.1:\d+`).FindString(p.Printed())
+		for path, want := range codes {
+			answer, err := http.Get("http" + addr + path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			answer.Body.Close()
+			if answer.StatusCode != want {
+				t.Errorf("%s with %q: %s, want %d", path, flags, answer.Status, want)
+			}
+		}
 	}
 }

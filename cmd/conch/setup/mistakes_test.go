@@ -22,6 +22,8 @@ func TestMistakes(t *testing.T) {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "SetupRefuses", "2m", ".")
 	}
 	if runtime.GOOS == "linux" {
+		open := overlay.Edit{In: "../../../internal/server/daemon/admin.pin", Old: "!info.IssuesCredentials()", New: "info.Local"}
+		overlay.Mistake(t, longtest.Deep(), "a cluster with credentials asks for none", open, "LocalAdminAddress", "2m", ".")
 		edit := overlay.Edit{In: "takeInvitation", Old: "eraseArgs(args)", New: ""}
 		overlay.Mistake(t, longtest.Deep(), "ps shows the invitation", edit, "InvitationLeavesTheArguments", "2m", ".")
 	}

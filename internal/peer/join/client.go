@@ -27,13 +27,16 @@ type ClientInvite struct {
 	Via    string
 }
 
+// IssuesCredentials reports false for a local cluster without a client port.
+func (i Info) IssuesCredentials() bool { return !i.Local || i.ClientAddr != "" }
+
 // InviteClient returns a new credential once the voters have agreed on it. The client's private key
 // is in that string and nowhere else.
 func (m *Member) InviteClient(ctx context.Context, o ClientInvite, by audit.Author) (string, error) {
 	if m == nil {
 		return "", errUnpinned
 	}
-	if info := m.Info(); info.Local && info.ClientAddr == "" {
+	if !m.Info().IssuesCredentials() {
 		return "", refuseChange("this cluster is local, and its programs need no credential. To try one, end the cluster with conch leave, and run conch init --local --serve 127.0.0.1:7420")
 	}
 	limit, err := rights.New(o.Rights, o.Locks)

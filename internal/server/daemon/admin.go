@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/peer/join"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/server/inbound"
 	"github.com/conchlock/conch/internal/server/service"
@@ -110,8 +111,15 @@ func (all observers) Observe(e conch.Event) {
 }
 
 // pin lets only listed keys in, if the cluster pins keys. The health probes need none, and no TLS.
-func (a *admin) pin(programs *service.Server, logger *slog.Logger) {
+//
+// A local cluster that issues no credentials cannot ask for one. Its admin port is on the loopback, and
+// serves no profiles, because they would let other users slow the peer down.
+func (a *admin) pin(programs *service.Server, dir string, logger *slog.Logger) {
 	if door, ok := programs.Door(logger); ok && a != nil {
+		if info, err := join.Inspect(dir); err == nil && !info.IssuesCredentials() && !a.exposed {
+			a.profiles = nil
+			return
+		}
 		door.Anyone, door.Plain = true, true
 		a.listener, a.secure, a.pinned, a.exposed = inbound.Secure(a.listener, door), true, true, false
 	}

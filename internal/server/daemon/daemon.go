@@ -141,7 +141,7 @@ func (d *Daemon) start(ctx context.Context, c *Config) error {
 	if err := c.serveSocket(d.Peer, d.clients); err != nil {
 		return err
 	}
-	d.admin.pin(d.clients, c.Notices)
+	d.admin.pin(d.clients, c.Peer.Dir, c.Notices)
 	d.admin.serve(d.Peer, d.rules, c.Notices)
 	return nil
 }
