@@ -45,7 +45,7 @@ var alwaysUsed = map[string]string{
 	"lead":       "note",
 	peerCommands: "config name voters managed listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every json",
 	viewCommands: "addr watch json",
-	"status":     "addr json",
+	"status":     "addr json check",
 	editCommands: "addr by reason wait json",
 	"jobs":       "addr json check",
 	"jobs pause": "for",
