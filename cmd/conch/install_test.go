@@ -55,7 +55,7 @@ func TestInstall(t *testing.T) {
 		conch += ".exe"
 	}
 	for _, version := range []string{run(dir, conch, "version"), run(dir, conch, "--version"), run(dir, "go", "run", modulePath+"/cmd/conch@latest", "version")} {
-		if !strings.Contains(version, "conch "+installVersion+", go") {
+		if !strings.Contains(version, "conch v"+release+", go") || !strings.Contains(version, ", commit "+installVersion) {
 			t.Errorf("the version is %q", version)
 		}
 	}

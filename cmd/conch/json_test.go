@@ -26,8 +26,8 @@ func TestHelpHasNoEmptyDefault(t *testing.T) {
 func TestVersionJSON(t *testing.T) {
 	t.Parallel()
 	code, out, stderr := runConch(t, "version", "--json")
-	var got struct{ Version, Go string }
-	if err := json.Unmarshal([]byte(out), &got); err != nil || code != exit.OK || got.Go != runtime.Version() || version() != got.Version+", "+got.Go {
+	var got struct{ Version, Go, Commit string }
+	if err := json.Unmarshal([]byte(out), &got); err != nil || code != exit.OK || got.Go != runtime.Version() || version() != got.Version+", "+got.Go+", commit "+got.Commit {
 		t.Errorf("exit %d, %v: %s%s", code, err, out, stderr)
 	}
 }

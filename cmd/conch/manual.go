@@ -25,8 +25,7 @@ func manualCommand() *cobra.Command {
 				return err
 			}
 			walk(cmd.Root(), toMarkdown)
-			release, _, _ := strings.Cut(version(), ",")
-			if err := writePages(cmd.Root(), doc.GenManHeader{Source: "Conch " + release, Manual: "Conch Manual"}, args[0]); err != nil {
+			if err := writePages(cmd.Root(), doc.GenManHeader{Source: "Conch v" + release, Manual: "Conch Manual"}, args[0]); err != nil {
 				return err
 			}
 			return exit.Result(cmd, map[string]any{"dir": args[0]}, "")

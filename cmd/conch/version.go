@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -12,6 +13,10 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 )
 
+// release is the number of the release that this source is, or will become. It is in the source
+// because a clone may lack the tags. packaging/release checks it against the wheel and the tags.
+const release = "0.6.0"
+
 func versionCommand() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
@@ -20,22 +25,44 @@ func versionCommand() *cobra.Command {
 		Args:  exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if asJSON {
-				release, _, _ := strings.Cut(version(), ",")
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]string{"version": release, "go": runtime.Version()})
+				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]string{"version": "v" + release, "go": runtime.Version(), "commit": commit()})
 			}
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "conch %s\n", version())
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON with the keys version and go")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON with the keys version, go and commit")
 	return cmd
 }
 
-// version names the versions of conch and of Go.
+// version names the release, the version of Go and the commit.
 func version() string {
+	return fmt.Sprintf("v%s, %s, commit %s", release, runtime.Version(), commit())
+}
+
+func commit() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return "unknown"
 	}
-	return info.Main.Version + ", " + info.GoVersion
+	return commitOf(info)
+}
+
+// commitOf returns the hash of a build's commit. A module that was downloaded by its tag has no
+// hash, so the tag names the commit.
+func commitOf(info *debug.BuildInfo) string {
+	settings := map[string]string{}
+	for _, s := range info.Settings {
+		settings[s.Key] = s.Value
+	}
+	switch hash := settings["vcs.revision"]; {
+	case settings["vcs.modified"] == "true":
+		return fmt.Sprintf("%.12s+dirty", hash)
+	case hash != "":
+		return fmt.Sprintf("%.12s", hash)
+	case strings.HasPrefix(info.Main.Version, "v"):
+		// A pseudo-version ends with a time and the hash.
+		return regexp.MustCompile(`^.*\d{14}-`).ReplaceAllString(info.Main.Version, "")
+	}
+	return "unknown"
 }

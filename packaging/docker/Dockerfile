@@ -6,7 +6,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN mkdir -p /out/state /out/run && \
-    CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" -o /out/conch ./cmd/conch && \
+    CGO_ENABLED=0 go build -trimpath -tags=grpcnotrace -ldflags="-s -w" -o /out/conch ./cmd/conch && \
     go run ./packaging/licenses linux "$(go env GOARCH)" >/out/LICENSES.txt
 
 # For jobs that need a shell: conch lock NAME -- CMD.

@@ -76,7 +76,7 @@ func write(out io.Writer, system, architecture string) error {
 
 // list returns the packages of the program on a system, its own ones last.
 func list(system, architecture string) ([]linked, error) {
-	cmd := exec.Command("go", "list", "-deps", "-json=Dir,Root,Module", "./cmd/conch")
+	cmd := exec.Command("go", "list", "-tags=grpcnotrace", "-deps", "-json=Dir,Root,Module", "./cmd/conch")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+system, "GOARCH="+architecture)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()

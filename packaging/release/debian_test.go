@@ -10,9 +10,10 @@ import (
 	"time"
 )
 
-// testDebian installs the package below a directory that stands for a machine's root. There it
-// is used, upgraded, removed and purged.
-func testDebian(t *testing.T, source, dir, tarball string) {
+// debianRoot returns a directory that stands for a machine's root, and a function that runs dpkg
+// for that machine in dir.
+func debianRoot(t *testing.T, dir string) (string, func(args ...string) string) {
+	t.Helper()
 	for _, command := range []string{"dpkg", "systemd-sysusers", "systemctl"} {
 		if _, err := exec.LookPath(command); err != nil || os.Getuid() != 0 {
 			t.Skipf("it takes root, and %s", command)
@@ -31,11 +32,16 @@ func testDebian(t *testing.T, source, dir, tarball string) {
 			t.Fatal(err)
 		}
 	}
-	dpkg := func(args ...string) string {
+	return root, func(args ...string) string {
 		t.Helper()
 		return run(t, dir, "dpkg", append([]string{"--root=" + root, "--force-script-chrootless", "--log=" + filepath.Join(root, "log")}, args...)...)
 	}
+}
 
+// testDebian installs the package below a directory that stands for a machine's root. There it
+// is used, upgraded, removed and purged.
+func testDebian(t *testing.T, source, dir, tarball string) {
+	root, dpkg := debianRoot(t, dir)
 	said := dpkg("--install", "conch_1.2.3_"+runtime.GOARCH+".deb")
 	if !strings.Contains(said, "conch init") {
 		t.Errorf("installing does not say how to start a peer:\n%s", said)

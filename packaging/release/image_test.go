@@ -30,7 +30,7 @@ func TestImage(t *testing.T) {
 	for _, command := range regexp.MustCompile(`(?m)^RUN (.*)$`).FindAllStringSubmatch(stages[1], -1) {
 		run(t, context, "sh", "-c", strings.ReplaceAll(command[1], "/out", out))
 	}
-	if said := run(t, "", filepath.Join(out, "conch"), "version"); !strings.HasPrefix(said, "conch v1.2.3, go") {
+	if said := run(t, "", filepath.Join(out, "conch"), "version"); !strings.HasPrefix(said, "conch v1.2.3, go") || !strings.HasSuffix(said, run(t, root, "git", "rev-parse", "--short=12", "HEAD")) {
 		t.Errorf("the image has %q", said)
 	}
 	copied := 0

@@ -5,13 +5,12 @@
 //
 // With -here, it makes only the files for this machine's system and processor.
 //
-// The version is that of the commit: its tag, or one that names the commit. The same commit and
+// The version is the one that conch version prints, with or without a tag. The same commit and
 // the same version of Go give the same files, on any machine.
 package main
 
 import (
 	"crypto/sha256"
-	"debug/buildinfo"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,7 +20,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 )
 
 // target is a system to build for.
@@ -76,6 +74,9 @@ func release(root, dir string, targets []target) error {
 	if err != nil {
 		return err
 	}
+	if err := checkNumber(root, v.name); err != nil {
+		return err
+	}
 	if err := document(program, v, extras); err != nil {
 		return err
 	}
@@ -117,13 +118,14 @@ func pack(root, dir, folder, extras string, t target, v version) error {
 	return nil
 }
 
-// build compiles conch. The settings make it the same on every machine.
+// build compiles conch. The settings make it the same on every machine. The tag leaves out
+// the tracing pages of gRPC, which conch does not serve.
 func build(root string, t target, program string) error {
 	program, err := filepath.Abs(program)
 	if err != nil {
 		return err
 	}
-	cmd := exec.Command("go", "build", "-buildvcs=true", "-ldflags=-s -w", "-o", program, "./cmd/conch")
+	cmd := exec.Command("go", "build", "-buildvcs=true", "-tags=grpcnotrace", "-ldflags=-s -w", "-o", program, "./cmd/conch")
 	cmd.Dir, cmd.Stderr = root, os.Stderr
 	cmd.Env = append(os.Environ(), "GOOS="+t.os, "GOARCH="+t.arch, "CGO_ENABLED=0", "GOAMD64=v1", "GOARM64=v8.0", "GOEXPERIMENT=", "GOWORK=off",
 		"GOFLAGS=-trimpath") // not empty, which would mean what go env -w has set
@@ -131,29 +133,6 @@ func build(root string, t target, program string) error {
 		return fmt.Errorf("go build: %w", err)
 	}
 	return nil
-}
-
-// version is that of the commit from which a program was built.
-type version struct {
-	name string // without v
-	time time.Time
-}
-
-func versionOf(program string) (version, error) {
-	info, err := buildinfo.ReadFile(program)
-	if err != nil {
-		return version{}, err
-	}
-	v := version{name: strings.TrimPrefix(info.Main.Version, "v")}
-	for _, s := range info.Settings {
-		if s.Key == "vcs.time" {
-			v.time, err = time.Parse(time.RFC3339, s.Value)
-		}
-	}
-	if err != nil || v.time.IsZero() {
-		return version{}, fmt.Errorf("the program does not know its commit: make releases in a clone of the repository (%v)", err)
-	}
-	return v, nil
 }
 
 // writeChecksums writes a line for each file, as sha256sum --check reads it.

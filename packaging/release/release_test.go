@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The files of a release are the same wherever they are made, and work. A commit with a tag is
+// The files of a release are the same wherever they are made, and work. A commit without a tag is
 // released on this system: it has the files of this checkout.
 func TestRelease(t *testing.T) {
 	here := []target{{runtime.GOOS, runtime.GOARCH}}
@@ -48,6 +48,11 @@ func TestRelease(t *testing.T) {
 // checkout makes a repository with the files of this one, in one commit that is version 1.2.3.
 func checkout(t *testing.T) string {
 	t.Helper()
+	return checkoutAs(t, "1.2.3")
+}
+
+func checkoutAs(t *testing.T, number string) string {
+	t.Helper()
 	root := t.TempDir()
 	files := exec.Command("git", "-c", "safe.directory=*", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
 	files.Dir = "../.."
@@ -63,6 +68,9 @@ func checkout(t *testing.T) string {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if name == commandFile || name == wheelFile {
+			text = []byte(strings.Replace(string(text), `"`+ownNumber(t)+`"`, `"`+number+`"`, 1))
+		}
 		to := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 			t.Fatal(err)
@@ -71,14 +79,19 @@ func checkout(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
+	commit(t, root)
+	return root
+}
+
+// commit commits all files in a directory, which need not be a repository yet.
+func commit(t *testing.T, root string) {
+	t.Helper()
 	date := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC).Format(time.RFC3339)
 	t.Setenv("GIT_AUTHOR_DATE", date)
 	t.Setenv("GIT_COMMITTER_DATE", date)
 	run(t, root, "git", "init", "--quiet")
 	run(t, root, "git", "add", "--all")
-	run(t, root, "git", "-c", "user.name=Conch", "-c", "user.email=conch@example.org", "commit", "--quiet", "--message", "Version 1.2.3")
-	run(t, root, "git", "tag", "v1.2.3")
-	return root
+	run(t, root, "git", "-c", "user.name=Conch", "-c", "user.email=conch@example.org", "commit", "--quiet", "--allow-empty", "--message", "Release")
 }
 
 // checkProgram uses the program, and looks at what came with it.
