@@ -126,6 +126,7 @@ linters:
             - github.com/conchlock/conch/internal/rpc/fault
             - github.com/conchlock/conch/internal/hold/locker
             - github.com/conchlock/conch/internal/jobs/memo
+            - github.com/conchlock/conch/internal/jobs/reservation
             - github.com/conchlock/conch/internal/hold/quota
             - github.com/conchlock/conch/internal/access/rules
         # The service and the public API are two users of the same peer.
@@ -157,6 +158,7 @@ linters:
             - github.com/conchlock/conch/algo/roster
             - github.com/conchlock/conch/internal/access/
             - github.com/conchlock/conch/internal/jobs/period
+            - github.com/conchlock/conch/internal/jobs/reservation
             - github.com/conchlock/conch/internal/lab/
             - github.com/conchlock/conch/internal/peer/audit
             - github.com/conchlock/conch/internal/peer/join

@@ -254,6 +254,8 @@ func WithProgram(name string) Option {
 // not at all. For example, another program has done the run, the schedule has changed, the start
 // does not fit it, or an earlier run has left no result. By default, warnings go to slog.Default.
 // Lock returns after f has.
+//
+// With WithLease, another goroutine also calls f when renewals begin to fail, and when they work again.
 func WithWarnings(f func(warning string)) Option {
 	return func(o *settings) { o.warn = f }
 }

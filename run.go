@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/rpc/fault"
@@ -33,11 +34,12 @@ type run struct {
 	began      time.Time // by this machine's clock, while At is by the cluster's
 	warn       func(string)
 	unfinished bool
+	outlasts   bool // It has a long lease, so its result waits for the end of an outage.
 	completed  atomic.Bool
 }
 
 func newRun(lock string, o *settings) *run {
-	r := &run{warn: o.warn}
+	r := &run{warn: o.warn, outlasts: o.lease != nil}
 	r.Run = memo.Run{Key: o.key, By: o.Label, Program: o.program}
 	r.Schedule, r.Started, r.Grace = o.schedule, o.started, DefaultGrace
 	r.Rerun, r.Force = o.rerun, o.force
@@ -68,28 +70,32 @@ func (m *Mutex) acquireForRun(ctx context.Context, o settings) (*Hold, error) {
 		return nil, err
 	}
 	for {
-		inner, err := m.from.Acquire(ctx, m.name, o.Request)
-		if err != nil {
-			return nil, err
-		}
-		known := o.Progress.Report(func(context.Context) {
-			o.Progress(0, view.Lock{Name: m.name, Holder: &view.Holder{Token: uint64(inner.Token()), Label: o.Label}})
+		h := &Hold{mutex: m}
+		inner, err := m.take(ctx, &o, func(ctx context.Context, inner locker.Hold) error {
+			h.inner, h.run = inner, newRun(m.name, &o)
+			return h.reporting(ctx, &o, h.undone)
 		})
-		h := &Hold{m, inner, newRun(m.name, &o)}
-		err = h.undone(ctx)
-		if err == nil && !o.Try && !o.beginLater {
-			err = h.begin(ctx)
+		if h.inner = inner; err == nil && !o.Try && !o.beginLater {
+			if err = h.reporting(ctx, &o, h.begin); err != nil {
+				_ = inner.Release() // Whether it was lost by now makes no difference.
+			}
 		}
-		known()
 		if err == nil {
 			return h, nil
 		}
-		_ = inner.Release() // Whether it was lost by now makes no difference.
 		// A loss means that the majority was gone for a while, so the caller waits again.
-		if again := errors.Is(err, ErrLost) && ctx.Err() == nil; !again {
+		if again := errors.Is(err, ErrLost) && ctx.Err() == nil; !again || h.run == nil {
 			return nil, err
 		}
 	}
+}
+
+// reporting calls wait, and meanwhile tells WithProgress that the caller has the lock.
+func (h *Hold) reporting(ctx context.Context, o *settings, wait func(context.Context) error) error {
+	defer o.Progress.Report(func(context.Context) {
+		o.Progress(0, view.Lock{Name: h.Lock(), Holder: &view.Holder{Token: uint64(h.Token()), Label: o.Label}})
+	})()
+	return wait(ctx)
 }
 
 // bounded limits a wait for the voters.
@@ -175,6 +181,9 @@ func (h *Hold) record(ctx context.Context, change func(*memo.Memo) error) error 
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if h.run.outlasts {
+		return h.inner.Remember(ctx, change)
+	}
 	ctx, cancel := bounded(ctx, recordTime)
 	defer cancel()
 	return h.inner.Remember(ctx, change)
@@ -199,7 +208,8 @@ var errNoRun = errors.New("it was acquired without Once, Every and Each: there i
 // succeeded. Call it before Unlock. Later callers with the same key then get ErrDone.
 //
 // After an error, the next caller with this key may run again. Complete waits for a
-// majority of the voters until ctx ends or the hold is lost, for 15 seconds at most.
+// majority of the voters until ctx ends or the hold is lost. Without WithLease, it waits for 15
+// seconds at most.
 func (h *Hold) Complete(ctx context.Context) error {
 	r := h.run
 	if r == nil {

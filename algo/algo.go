@@ -277,6 +277,7 @@ type Output struct {
 	Message Message  // Send
 	Late    bool     // Send: it is not urgent, and may wait for a moment to travel with others
 	Upkeep  bool     // Send: no entry needs it; it keeps a lease or a request alive, or ends one
+	Unknown bool     // Enter: a newer memo than Memo may be confirmed
 	Verdict Verdict  // Rejected; Lost, of a carried hold
 	Ticket  *Ticket  // Issued, Resumed, Rejected, Voided
 	Token   Token    // Enter, Extend, Lost, Floor; answers to a hold that shares the lock or is carried
@@ -287,6 +288,6 @@ type Output struct {
 	// Deadline is when the hold ends, by this peer's own clock, or Never without
 	// leases. It is set for Enter and Extend.
 	Deadline Instant
-	Memo     *Memo // Store, Written, Shown
+	Memo     *Memo // Store, Written, Shown; Enter: the newest one, confirmed or not, unless it is empty
 	Why      Reason
 }

@@ -50,6 +50,8 @@ func (c *Client) Acquire(ctx context.Context, lock string, o locker.Request) (lo
 		switch timeout := connect.CodeOf(failed) == connect.CodeDeadlineExceeded; {
 		case failed == nil:
 			return h, nil
+		case errors.Is(failed, fault.ErrNoReservations):
+			return nil, failed
 		case refusedWith(failed, fault.ErrTaken):
 			return nil, s.link().explain(failed)
 		case ctx.Err() != nil && timeout:
@@ -105,11 +107,15 @@ func (s *session) acquire(ctx context.Context, lock string, o locker.Request) (h
 	s.tellMachine(failover.Requested)
 	defer s.tellMachine(failover.Settled)
 	w := &conchv1.AcquireRequest{Session: s.id, RequestId: s.wish(), Lock: lock, Try: o.Try, Label: o.Label, Trace: o.Trace, Leads: o.Leads, Share: shareOf(o.Share)}
+	w.Owner, w.Purpose = o.Claim.Owner, conchv1.Purpose(o.Claim.Purpose)
 	defer o.Progress.Report(func(ctx context.Context) { s.progress(ctx, w, o.Progress) })()
 	again := false // The peer may have heard of the request before.
 	for retry := newBackoff(); ; {
 		w.AskedNs = int64(s.c.clock())
 		answer, err := s.link().calls.Acquire(ctx, w)
+		if err == nil && answer.GetPurpose() != w.GetPurpose() {
+			return nil, s.giveUp(w.RequestId), errOldPeer(s.link())
+		}
 		if err == nil {
 			h, err = s.take(ctx, w.RequestId, again, o, answer.GetLease())
 			return h, wait, err
@@ -168,7 +174,7 @@ func (s *session) take(ctx context.Context, wish string, again bool, o locker.Re
 		c: s.c, first: leg{s: s}, wish: wish, again: again, share: o.Share, label: o.Label, trace: o.Trace, leads: o.Leads,
 		lock: l.GetLock(), token: algo.Token(l.GetToken()), low: algo.Token(l.GetLowest()),
 	}
-	h.leg = &h.first
+	h.leg, h.visit = &h.first, o.Claim.Visits()
 	s.c.guard.Init(&h.Lease, h, nil)
 	deadline, now := until(l), s.c.clock()
 	if waited := now.Sub(algo.Instant(l.GetAskedNs())); waited > 10*deadline.Sub(now) {
@@ -181,7 +187,7 @@ func (s *session) take(ctx context.Context, wish string, again bool, o locker.Re
 		s.giveUp(wish)
 		return nil, cmp.Or(context.Cause(ctx), errSession)
 	}
-	if s.c.cfg.Eager && s.moves && !h.prepare(ctx) {
+	if s.c.cfg.Eager && s.moves && !h.visit && !h.prepare(ctx) {
 		limited, cancel := context.WithTimeout(s.c.ctx, tellTime)
 		defer cancel()
 		_ = h.release(limited) // The caller has never seen the hold.
@@ -230,6 +236,6 @@ func (s *session) add(h *hold, deadline algo.Instant) bool {
 	}
 	s.c.lastHold++
 	h.number, s.c.holds[s.c.lastHold] = s.c.lastHold, h
-	s.c.step(failover.Event{Kind: failover.Granted, Hold: h.number, Until: failover.Time(deadline), Eager: s.c.cfg.Eager})
+	s.c.step(failover.Event{Kind: failover.Granted, Hold: h.number, Until: failover.Time(deadline), Eager: s.c.cfg.Eager && !h.visit})
 	return true
 }

@@ -45,6 +45,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client/internal/failover"
 	"github.com/conchlock/conch/internal/hold/lease"
+	"github.com/conchlock/conch/internal/hold/reserved"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/internal/sys/env"
@@ -141,6 +142,7 @@ type Client struct {
 	cfg   Config
 	clock func() algo.Instant
 	peers *directory
+	agent *reserved.Agent
 
 	guard    *lease.Guard
 	expired  chan struct{} // The guard signals here.
@@ -184,7 +186,7 @@ type locks interface {
 	Semaphore(name string, n int) *conch.Semaphore
 }
 
-func (c *Client) locks() locks { return env.Open(new(conch.Mutex)).Locks(c) }
+func (c *Client) locks() locks { return env.Open(new(conch.Mutex)).Locks(source{c}) }
 
 // New returns a client without contacting the peer, which need not be running yet. The
 // client contacts it when a method needs it. The first call of Lock opens a session,
@@ -207,6 +209,7 @@ func New(cfg Config) (*Client, error) {
 		cfg: cfg, clock: on.Clock, expired: make(chan struct{}, 1), machine: failover.New(), armed: failover.Never,
 		calls: make(map[int]*call), sessions: make(map[int]*session), holds: make(map[int]*hold), failures: make(map[target]error),
 	}
+	c.agent = reserved.NewAgent(source{c}, c.clock, cfg.Label)
 	c.timer = time.AfterFunc(time.Hour, c.tick)
 	c.timer.Stop()
 	c.guard = lease.NewGuard(c.clock, c.expired)
@@ -244,10 +247,11 @@ func (c *Client) Lead(ctx context.Context, name string, f func(ctx context.Conte
 func (c *Client) Addr() string { return c.cfg.Addr }
 
 // Close releases all locks, cancels all requests, and ends the session. Calls that are
-// waiting return conch.ErrClosed, and so do later calls.
+// waiting return conch.ErrClosed, and so do later calls. Detached locks stay reserved.
 func (c *Client) Close() error {
 	var errs []error
 	c.closing.Do(func() {
+		c.agent.Close(conch.ErrClosed)
 		c.endHolds()
 		c.mu.Lock()
 		c.cancel(conch.ErrClosed)

@@ -23,6 +23,7 @@ type hold struct {
 	label string
 	trace string
 	leads bool
+	visit bool // It has no ticket.
 	token algo.Token
 	low   algo.Token // It is the result of Lowest, or 0 if that is token.
 

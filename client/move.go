@@ -46,6 +46,12 @@ func (l *leg) end() {
 // a move.
 func (h *hold) askTicket(first bool) {
 	c, s := h.c, h.first.s
+	if h.visit { // The peer would refuse.
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.step(failover.Event{Kind: failover.TicketRefused, Hold: h.number})
+		return
+	}
 	ctx, cancel := during(h.Context(), c.ctx)
 	defer cancel()
 	if first && !h.Share().Whole() {

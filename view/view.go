@@ -82,6 +82,9 @@ type Holder struct {
 	Silent   bool      `json:"silent,omitempty"` // its peer no longer answers; this is its last known state, if any
 	Note     string    `json:"note,omitempty"`   // the Note of the lock, if this hold has left it
 	Leads    bool      `json:"leads,omitempty"`  // It is a leader: see AsLeader in package conch.
+	// Reservation is set if the lock is reserved. The holder is then a running step, or else the
+	// reservation itself.
+	Reservation *Reservation `json:"reservation,omitempty"`
 }
 
 // Waiter describes a caller that is waiting for a lock.

@@ -360,6 +360,48 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Locks/AllowReservations:
+    post:
+      operationId: Locks.AllowReservations
+      tags: [conch.v1.Locks]
+      description: "AllowReservations must succeed before a reservation begins. The first call in a cluster shuts out\nolder releases for good, and may take a TTL. It needs the right to take the lock.\nUNIMPLEMENTED: the cluster does not come from conch init, or a member is too old.\nINVALID_ARGUMENT with the name LEASE_LENGTH: the lease is too short or too long."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/AllowReservationsRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/AllowReservationsResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+  /conch.v1.Locks/Reserve:
+    post:
+      operationId: Locks.Reserve
+      tags: [conch.v1.Locks]
+      description: "Reserve begins, renews or removes a reservation, within a hold from Acquire with a purpose. After\nsuccess, the owner has the lock for the length, counted from before the call was sent. A call that\nfails may still take effect. A visit takes only one such call, which may be repeated.\nFAILED_PRECONDITION with the name NOT_RESERVED: the owner does not have the lock. The other errors\nare those of SetNote."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ReserveRequest"}
+      responses:
+        "200":
+          description: It was done.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ReserveResponse"}
+        default:
+          description: It failed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
   /conch.v1.Views/Get:
     post:
       operationId: Views.Get
@@ -846,6 +888,47 @@ components:
             $ref: "#/components/schemas/Span"
         limit:
           $ref: "#/components/schemas/Limit"
+        reservation:
+          description: "Only peers see this field: Recall and backups leave it out, and Remember ignores it. In a stored\nmemo, it counts only as the first field."
+          $ref: "#/components/schemas/StoredReservation"
+    StoredReservation:
+      type: object
+      description: "StoredReservation keeps a lock for its owner. A renewal or a release never makes it longer, because a\nfull store refuses a memo that grows."
+      properties:
+        owner:
+          description: "the first 16 bytes of the SHA-256 of the owner's name"
+          type: string
+          contentEncoding: base64
+        token:
+          type: string
+          format: uint64
+        lengthNs:
+          type: string
+          format: int64
+        nonce:
+          type: string
+          format: uint64
+        closed:
+          description: "always present"
+          type: boolean
+        client:
+          description: "a hash, like owner"
+          type: string
+          contentEncoding: base64
+        label:
+          type: string
+        peer:
+          type: string
+        sinceNs:
+          description: "Unix time"
+          type: string
+          format: int64
+        renewedNs:
+          description: "Unix time"
+          type: string
+          format: int64
+        ended:
+          type: string
     Pause:
       type: object
       description: "Pause makes every machine skip the starts of a job."
@@ -1631,11 +1714,66 @@ components:
         leads:
           description: "Views list it as a candidate for the lead, and as the leader. Nothing else changes."
           type: boolean
+        owner:
+          description: "The owner of a reservation: 1 to 200 bytes, which no view shows. It needs a purpose and the whole lock."
+          type: string
+        purpose:
+          type: string
+          enum: [PURPOSE_UNSPECIFIED, PURPOSE_BEGIN, PURPOSE_VISIT, PURPOSE_STEP]
     AcquireResponse:
       type: object
       properties:
         lease:
           $ref: "#/components/schemas/Lease"
+        purpose:
+          description: "That of the request. An older peer ignores the owner, and leaves this out: release such a hold."
+          type: string
+          enum: [PURPOSE_UNSPECIFIED, PURPOSE_BEGIN, PURPOSE_VISIT, PURPOSE_STEP]
+    AllowReservationsRequest:
+      type: object
+      properties:
+        lock:
+          description: "that is to be reserved"
+          type: string
+        lease:
+          description: "of a hold that will renew itself; the peer checks it against its TTL"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        try:
+          description: "give up after three TTLs and 5 s, with DEADLINE_EXCEEDED"
+          type: boolean
+        by:
+          description: "who asks, for the audit log: at most 200 bytes"
+          type: string
+    AllowReservationsResponse:
+      type: object
+    ReserveRequest:
+      type: object
+      properties:
+        session:
+          description: "Without a session, token names a running step at any peer. A visit would wait for the end of that step."
+          type: string
+        lock:
+          type: string
+        token:
+          description: "of the hold"
+          type: string
+          format: uint64
+        owner:
+          type: string
+        action:
+          type: string
+          enum: [ACTION_UNSPECIFIED, ACTION_BEGIN, ACTION_RENEW, ACTION_REMOVE]
+        length:
+          description: "to begin or renew: 1 s to 30 days"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+    ReserveResponse:
+      type: object
     CancelRequest:
       type: object
       properties:
@@ -2140,6 +2278,31 @@ components:
         leads:
           description: "it holds the lock as a leader"
           type: boolean
+        reservation:
+          description: "Set if the lock is reserved. With the same token, the holder is the reservation itself, and otherwise\na step under it."
+          $ref: "#/components/schemas/Reservation"
+    Reservation:
+      type: object
+      description: "Reservation is a long lease or a detached lock."
+      properties:
+        token:
+          type: string
+          format: uint64
+        label:
+          type: string
+        since:
+          type: string
+          format: date-time
+        renewed:
+          type: string
+          format: date-time
+        until:
+          description: "when the voters free the lock, unless the reservation is renewed"
+          type: string
+          format: date-time
+        ended:
+          description: "why it can no longer be renewed, if so"
+          type: string
     Waiter:
       type: object
       properties:
@@ -2213,6 +2376,9 @@ components:
         reason:
           description: "needed, and kept in the audit log"
           type: string
+        now:
+          description: "Remove a reservation at once, instead of letting its time run out. The caller vouches that the\nowner's work has stopped."
+          type: boolean
     EndResponse:
       type: object
       properties:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 )
 
 // Hold is a lock that is held, until it ends.
@@ -44,9 +45,19 @@ type Lease interface {
 	AskedBy() (by, reason string)
 }
 
+// Visit is a hold that can change the reservation of its lock.
+type Visit interface {
+	Hold
+	// Reserve returns when every later holder will see the change. After an error they may see it or not.
+	Reserve(ctx context.Context, c reservation.Change) error
+}
+
 // PeerHold is a hold of the peer in this process, which the service keeps for a program.
 type PeerHold interface {
-	Hold
+	Visit
+	// RecordToken returns the token with which the hold's notes and runs are recorded. That is the token of
+	// the reservation for a visit under one, and otherwise the hold's own.
+	RecordToken() algo.Token
 	// Since returns when the hold began.
 	Since() time.Time
 	// Until returns the deadline by the peer's clock, or algo.Never.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/view"
 )
 
@@ -47,6 +48,10 @@ type Request struct {
 	// Try makes the source give up as soon as it knows that another caller is in the way, or
 	// after TryFor.
 	Try bool
+	// Claim says what the caller wants of the lock's reservation.
+	Claim reservation.Claim
+	// Unlisted keeps the request out of views while it waits.
+	Unlisted bool
 	// News, if not nil, is called when the holder is asked for the lock or loses it. It
 	// must not block or call back.
 	News func()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+
+	"google.golang.org/protobuf/proto"
 )
 
 // Access is how the holder of a lock reads and replaces what it remembers.
@@ -36,7 +38,7 @@ var ErrStale = errors.New("the memo has changed since it was read")
 
 // Digest returns bytes that change with the content of m.
 func (m *Memo) Digest() []byte {
-	encoded, _ := m.Encode() // It was decoded, so it can be encoded.
+	encoded, _ := proto.Marshal(&m.kept) // It was decoded, so it can be encoded.
 	sum := sha256.Sum256(encoded)
 	return sum[:]
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/view"
 )
@@ -32,6 +33,9 @@ const (
 // It keeps fields that a later version has written and this one does not know.
 type Memo struct {
 	kept conchv1.Memo
+	// Reservation is nil unless the lock is reserved. It belongs to the peers, so only Decode and Encode
+	// look at it: no message, digest, replacement or restore includes it (rule L9).
+	Reservation *reservation.Reservation
 	// Volatile is set if the memo comes from a voter without a state directory. It is not stored.
 	Volatile bool
 	// ClockAhead is by how much the clock of this machine is ahead of the cluster's. It is not stored.
@@ -43,16 +47,27 @@ type Run = view.Run
 
 // Decode returns what Encode has encoded. No bytes are the zero value.
 func Decode(encoded []byte) (*Memo, error) {
-	m := new(Memo)
-	if err := proto.Unmarshal(encoded, &m.kept); err != nil {
+	r, rest, err := CutReservation(encoded)
+	if err != nil {
+		return nil, err
+	}
+	m := &Memo{Reservation: r}
+	if err := proto.Unmarshal(rest, &m.kept); err != nil {
 		return nil, fmt.Errorf("what the lock remembers cannot be read: %w", err)
 	}
+	m.kept.Reservation = nil // It counts only as the first field.
 	return m, nil
 }
 
 // Encode returns m in at most MaxSize bytes, and none for the zero value.
 func (m *Memo) Encode() ([]byte, error) {
-	encoded, err := proto.Marshal(&m.kept)
+	if m.Reservation != nil {
+		m.shrink()
+	}
+	encoded, err := proto.Marshal(m.firstField())
+	if err == nil {
+		encoded, err = proto.MarshalOptions{}.MarshalAppend(encoded, &m.kept)
+	}
 	if err == nil && len(encoded) > MaxSize {
 		err = fmt.Errorf("what the lock remembers has %d bytes, at most %d are allowed", len(encoded), MaxSize)
 	}
@@ -66,13 +81,13 @@ func (m *Memo) Encode() ([]byte, error) {
 // MaxSize. That takes a pause or a limit, a long note, and a hundred long keys and labels, all at once.
 func (m *Memo) shrink() {
 	for _, r := range m.kept.GetRuns() {
-		if proto.Size(&m.kept) <= MaxSize {
+		if m.size() <= MaxSize {
 			return
 		}
 		r.By = ""
 	}
 	for _, c := range m.kept.GetLimit().GetCounts() {
-		if proto.Size(&m.kept) <= MaxSize {
+		if m.size() <= MaxSize {
 			return
 		}
 		c.Key = ""

@@ -27,6 +27,7 @@ func FromMessage(kept *conchv1.Memo) (*Memo, error) {
 	}
 	m := new(Memo)
 	proto.Merge(&m.kept, kept)
+	m.kept.Reservation = nil
 	if len(kept.GetNote()) == 0 {
 		m.kept.NoteToken = 0 // Earlier clients leave their token with an empty note.
 	}
@@ -80,7 +81,7 @@ func checkRun(r *conchv1.Run) error {
 	return nil
 }
 
-// Replace makes m equal to next.
+// Replace makes m equal to next, apart from its reservation.
 func (m *Memo) Replace(next *Memo) {
 	proto.Reset(&m.kept)
 	proto.Merge(&m.kept, &next.kept)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/view"
 )
@@ -188,8 +189,25 @@ func (d *draft) remember() {
 	if err != nil {
 		return
 	}
+	d.reserve(m.Reservation)
 	d.Note, d.Runs = string(m.Note()), m.Runs()
 	if d.Holder != nil && m.NoteToken() == algo.Token(d.Holder.Token) {
 		d.Holder.Note = d.Note
 	}
+}
+
+// reserve shows a reservation, unless it is nil. A hold with a higher token is a step under it.
+func (d *draft) reserve(r *reservation.Reservation) {
+	if r == nil {
+		return
+	}
+	shown := &view.Reservation{Token: uint64(r.Token), Label: r.Label, Since: r.Since, Renewed: r.Renewed, Until: r.Renewed.Add(r.Length)}
+	if r.Closed {
+		shown.Ended = cmp.Or(r.Ended, "it was ended")
+	}
+	if d.Holder == nil || d.Holder.Token < shown.Token {
+		d.Holder = &view.Holder{Peer: string(r.Peer), Token: shown.Token, Label: r.Label, Since: r.Since, Deadline: shown.Until, Ended: shown.Ended}
+		d.Sharers, d.Lent = nil, nil
+	}
+	d.Holder.Reservation = shown
 }

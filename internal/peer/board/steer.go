@@ -36,6 +36,9 @@ func CheckDemand(typed string, d node.Demand) (lock string, err error) {
 	return lock, cmp.Or(algo.CheckText("by", d.By), algo.CheckText("reason", d.Reason), algo.CheckText("identity", d.Identity))
 }
 
+// ErrReserved is returned by Steer, with the holder, if the lock is reserved. Nobody was told.
+var ErrReserved = errors.New("it is reserved")
+
 // Steer tells the holder of a lock what somebody wants, wherever it is, and returns who
 // that is. With a token of 0 it is whoever holds the lock now: if several share it, all are
 // asked to give way, and the first is returned, but none is ended. After ErrNotHeld,
@@ -45,6 +48,9 @@ func (b *Board) Steer(ctx context.Context, lock string, want node.Demand) (view.
 		v, err := b.Look(ctx, lock)
 		if err != nil {
 			return view.Holder{}, err
+		}
+		if h := v.Lock(lock).Holder; h != nil && h.Reservation != nil {
+			return *h, ErrReserved
 		}
 		h, err := holder(&v, lock, want.Token)
 		if want.Token != 0 && h.Token != uint64(want.Token) {
@@ -61,7 +67,7 @@ func (b *Board) Steer(ctx context.Context, lock string, want node.Demand) (view.
 			}
 			b.tellOthers(ctx, lock, l.Sharers[1:], want)
 		}
-		told, err := b.tell(ctx, h, lock, want)
+		told, err := b.Tell(ctx, h, lock, want)
 		switch {
 		case err != nil:
 			return h, fmt.Errorf("%s, which holds it: %w", h.Peer, err)
@@ -96,7 +102,7 @@ func (b *Board) search(ctx context.Context, v *view.View, lock string, want node
 	var all sync.WaitGroup
 	for i, peer := range peers {
 		all.Go(func() {
-			told[i], errs[i] = b.tell(ctx, view.Holder{Peer: string(peer), Token: uint64(want.Token)}, lock, want)
+			told[i], errs[i] = b.Tell(ctx, view.Holder{Peer: string(peer), Token: uint64(want.Token)}, lock, want)
 		})
 	}
 	all.Wait()
@@ -111,8 +117,8 @@ func (b *Board) search(ctx context.Context, v *view.View, lock string, want node
 	return view.Holder{}, failed
 }
 
-// tell tells one holder, by its token.
-func (b *Board) tell(ctx context.Context, h view.Holder, lock string, want node.Demand) (*node.HoldState, error) {
+// Tell tells one holder, by its token.
+func (b *Board) Tell(ctx context.Context, h view.Holder, lock string, want node.Demand) (*node.HoldState, error) {
 	peer := algo.PeerName(h.Peer)
 	want.Token = algo.Token(h.Token)
 	if peer == b.self {
@@ -132,7 +138,7 @@ func (b *Board) tell(ctx context.Context, h view.Holder, lock string, want node.
 func (b *Board) tellOthers(ctx context.Context, lock string, others []view.Holder, want node.Demand) {
 	var all sync.WaitGroup
 	for _, h := range others {
-		all.Go(func() { _, _ = b.tell(ctx, h, lock, want) })
+		all.Go(func() { _, _ = b.Tell(ctx, h, lock, want) })
 	}
 	all.Wait()
 }

@@ -84,6 +84,9 @@ func (h *Hold) issue(renewed func()) (*carried, error) {
 	if err := h.Cause(); err != nil || h.carried != nil {
 		return h.carried, err
 	}
+	if h.Hidden() {
+		return nil, errVisitStays
+	}
 	if err := n.movable(); err != nil {
 		return nil, err
 	}

@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/lease"
+	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -23,7 +25,9 @@ type Hold struct {
 	lowest algo.Token // of those that may be inside together with it
 	since  time.Time  // before that: when its caller came
 
-	carried *carried // It is nil unless the hold may have a ticket.
+	carried *carried    // It is nil unless the hold may have a ticket.
+	claimed *claimed    // It is nil for a plain caller.
+	hidden  atomic.Bool // See visit.go.
 }
 
 // About is the part of a request that views show, and that peers report to each other.
@@ -33,6 +37,10 @@ type About struct {
 	Trace string // the span in which it waits or holds, as in a traceparent header
 	Leads bool   // it is a leader, or a candidate for the lead
 	ID    uint64 // tells the callers of this peer apart; 0 if nobody needs to
+}
+
+func aboutOf(r locker.Request) About {
+	return About{Share: r.Share, Label: r.Label, Trace: r.Trace, Leads: r.Leads, ID: r.ID}
 }
 
 // inside says that the process believes this hold to be inside: it has not been

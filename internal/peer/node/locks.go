@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -39,11 +40,15 @@ type waiter struct {
 	taken   chan algo.PeerName // gets the peer at which the lock is held; nil unless the caller tries
 	refused error              // why it has no hold
 	asked   bool               // its request is recorded
+
+	unlisted bool // views leave it out
 }
 
 // Acquire waits until this caller is inside the lock. When ctx ends first, the
 // error wraps its cause, says for whom this peer waited, and the caller
 // certainly is not inside.
+//
+// The hold may be Hidden, so callers come through package gate.
 func (n *Node) Acquire(ctx context.Context, name string, r locker.Request) (*Hold, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -63,7 +68,10 @@ func (n *Node) Begin(name string, r locker.Request) (*Hold, func(context.Context
 			return nil, nil, err
 		}
 	}
-	w := &waiter{hold: Hold{node: n, name: name, about: About{Share: r.Share, Label: r.Label, Trace: r.Trace, Leads: r.Leads, ID: r.ID}}}
+	w := &waiter{hold: Hold{node: n, name: name, about: aboutOf(r)}, unlisted: r.Unlisted}
+	if r.Claim.Purpose != reservation.Plain {
+		w.hold.claimed = &claimed{Claim: r.Claim}
+	}
 	n.guard.Init(&w.hold.Lease, &w.hold, r.News)
 	err := n.enqueue(w, r.Try, r.Others)
 	switch {
@@ -173,6 +181,9 @@ func (n *Node) openNext(l *lock) bool {
 // grant gives the lock to the first waiter.
 func (n *Node) grant(o *algo.Output) {
 	l := n.locks[o.Lock]
+	if h := &l.waiters[0].hold; n.hides(h, o) {
+		h.hidden.Store(true)
+	}
 	if w := l.waiters[0]; !w.asked { // it has joined another one's request
 		n.record(trace.Event{Kind: trace.Request, Lock: o.Lock, Share: w.hold.about.Share, Waited: n.at.Sub(w.hold.since)})
 	}

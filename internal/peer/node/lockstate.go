@@ -102,20 +102,34 @@ func (n *Node) lockState(name string, most int) LockState {
 			s.LentTo, s.LentFor = to, time.Duration(left)
 		}
 	}
+	list := func(about About, since time.Time) {
+		if len(s.Waiters) < most {
+			s.Waiters = append(s.Waiters, WaiterState{About: about, For: n.at.Sub(since)})
+		} else {
+			s.More++
+		}
+	}
+	for _, p := range n.parked[name] {
+		list(p.about, p.since)
+	}
 	l := n.locks[name]
 	if l == nil {
 		return s
 	}
-	for _, w := range l.waiters[:min(len(l.waiters), most)] {
-		s.Waiters = append(s.Waiters, WaiterState{About: w.hold.about, For: n.at.Sub(w.hold.since)})
+	for _, w := range l.waiters {
+		if !w.unlisted {
+			list(w.hold.about, w.hold.since)
+		}
 	}
-	s.More, s.Requested = len(l.waiters)-len(s.Waiters), l.requested
-	if h := l.exclusive(); h != nil {
+	s.Requested = l.requested
+	if h := l.exclusive(); h != nil && !h.Hidden() {
 		s.Hold = n.holdState(h)
 		return s
 	}
 	for _, h := range l.holds() {
-		s.Sharers = append(s.Sharers, *n.holdState(h))
+		if !h.Hidden() {
+			s.Sharers = append(s.Sharers, *n.holdState(h))
+		}
 	}
 	if l.open {
 		s.Stamp, s.WaitsFor = l.stamp, n.missing(l)

@@ -311,6 +311,7 @@ func (n *Node) stored(list []algo.LockMemo) {
 			delete(n.memos.pending, m.Lock)
 		}
 		n.step(algo.Input{Kind: algo.Stored, Lock: m.Lock, Memo: &m.Memo}, trace.Event{})
+		n.timeMemo(m)
 	}
 	n.reportStore()
 }

@@ -15,6 +15,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -106,6 +107,9 @@ type Node struct {
 	resuming  map[move]*waiter // These tickets wait for a verdict.
 	withdrawn []*Hold          // These were resumed in this step, for callers that have left.
 
+	expiry expiry
+	parked map[string][]*parked // by lock, in the order in which they came
+
 	agreement agreement
 	abstained bool         // Its abstention after the start, if there was one, is over.
 	nextVote  algo.Instant // when the abstention of another peer ends next
@@ -178,6 +182,11 @@ func Start(cfg Config) (*Node, error) {
 		n.peers[p] = &peer{since: time.Now(), reason: noContact}
 	}
 	n.beginAgreement()
+	n.parked = make(map[string][]*parked)
+	n.expiry = expiry{started: make(chan struct{}, 1), removals: make(map[string]context.CancelFunc)}
+	for i := range setup.Memos {
+		n.timeMemo(&setup.Memos[i])
+	}
 	n.mu.Lock()
 	n.record(trace.Event{Kind: trace.Start, Algorithm: cfg.Algorithm})
 	n.arm()

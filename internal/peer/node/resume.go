@@ -32,7 +32,7 @@ var (
 func (n *Node) Resume(ctx context.Context, name string, m locker.Move, r locker.Request) (*Hold, error) {
 	w := &waiter{granted: make(chan struct{}), hold: Hold{
 		node: n, name: name, token: m.Number, lowest: m.Lowest, since: m.Since,
-		about:   About{Share: r.Share, Label: r.Label, Trace: r.Trace, Leads: r.Leads, ID: r.ID},
+		about:   aboutOf(r),
 		carried: &carried{ticket: m.Ticket, over: make(chan struct{}), renewed: m.Renewed, accepted: m.Accepted},
 	}}
 	h := &w.hold

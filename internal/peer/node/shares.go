@@ -143,6 +143,8 @@ func (h *Hold) Downgrade(share algo.Share) error {
 	switch q := n.memos.asking[h]; {
 	case !h.about.Share.Whole():
 		return errors.New("it shares the lock already")
+	case h.claimed != nil:
+		return fault.Errorf(fault.ErrNotShared, "a hold under a reservation cannot share its lock")
 	case q != nil && (q.read != nil || q.write != nil):
 		return errors.New("its note is being read or set: wait for that first")
 	}

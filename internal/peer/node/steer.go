@@ -23,7 +23,11 @@ type Demand struct {
 	// Identity is who By has proven to be to the peer that was asked; empty if to nobody.
 	Identity string
 	End      bool // the hold is to end; else its caller is asked to give way
+	Now      bool // with End: a reservation is removed at once. It is not sent to other peers.
 }
+
+// Forced says who has ended a hold, and why.
+func (d Demand) Forced() string { return (&forced{d.By, d.Reason}).Error() }
 
 // forced is why a hold has ended that somebody has ended.
 type forced struct{ by, reason string }
@@ -36,7 +40,10 @@ func (n *Node) insider(name string, token algo.Token) *Hold {
 	if n.ended || l == nil {
 		return nil
 	}
-	return l.find(token)
+	if h := l.find(token); h != nil && !h.Hidden() {
+		return h
+	}
+	return nil
 }
 
 // Inside reports whether somebody here is inside a lock with that token.

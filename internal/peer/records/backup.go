@@ -98,10 +98,16 @@ func (c *Cluster) Save(ctx context.Context, after string, by audit.Author) (part
 	}
 	part.Token = s.highest
 	for _, m := range memos {
-		part.Memos = append(part.Memos, Saved{m.Lock, m.Text})
+		_, rest, err := memo.CutReservation([]byte(m.Text))
+		if err != nil {
+			return Backup{}, "", fmt.Errorf("lock %q: %w", m.Lock, err)
+		}
+		if len(rest) > 0 {
+			part.Memos = append(part.Memos, Saved{m.Lock, string(rest)})
+		}
 	}
-	if n := fitting(part.Memos, maxSaved); n < len(memos) {
-		part.Memos, next = part.Memos[:n], memos[n-1].Lock
+	if n := fitting(part.Memos, maxSaved); n < len(part.Memos) {
+		part.Memos, next = part.Memos[:n], part.Memos[n-1].Lock
 	} else if !s.done {
 		next = s.query.After
 	}

@@ -150,6 +150,8 @@ func (c *Cluster) atHolder(ctx context.Context, e Edit) (Result, error) {
 			holders = append(holders, *l.Holder)
 		}
 		switch i := slices.IndexFunc(holders, func(h view.Holder) bool { return algo.Token(h.Token) == e.Token }); {
+		case i >= 0 && holders[i].IsReservation():
+			return c.editReserved(ctx, e)
 		case i >= 0 && !holders[i].Silent:
 			return c.store(algo.PeerName(holders[i].Peer)).Edit(ctx, e)
 		case i >= 0 || l.Lent != nil || v.Incomplete != "":
@@ -179,7 +181,7 @@ func (e Edit) within(ctx context.Context, h locker.Hold) (r Result, err error) {
 	err = h.Remember(ctx, func(m *memo.Memo) error {
 		switch {
 		case e.Kind == SetNote:
-			return m.SetNote(e.Note, h.Token())
+			return m.SetNote(e.Note, cmp.Or(e.Token, h.Token()))
 		case e.Kind == Pause:
 			r.Found = m.IsJob()
 			m.Pause(m.ClusterTime(time.Now()), e.Length, e.By, e.Reason)

@@ -35,6 +35,10 @@ var (
 	ErrBadBackup        = errors.New("it is not a usable backup")
 	ErrNoteUncertain    = errors.New("it was not certain when this hold entered: read it with a hold of the whole lock")
 
+	ErrNotReserved    = Errorf(ErrLost, "the owner has no reservation: it has expired, was released or removed, or has never begun")
+	ErrLeaseLength    = errors.New("the lease is too short or too long")
+	ErrNoReservations = errors.New("locks cannot be reserved")
+
 	ErrNoJob = errors.New("there is no job to run again")
 
 	ErrUnmanaged     = errors.New("the voters are fixed")
@@ -89,6 +93,7 @@ var kinds = []kind{
 	{ErrTooMany, connect.CodeResourceExhausted, "TOO_MANY"},
 	{ErrOverloaded, connect.CodeResourceExhausted, "OVERLOADED"},
 	{ErrNotesFull, connect.CodeResourceExhausted, "NOTES_FULL"},
+	{ErrNotReserved, connect.CodeFailedPrecondition, "NOT_RESERVED"},
 	{ErrRevoked, connect.CodeFailedPrecondition, "REVOKED"},
 	{ErrLost, connect.CodeFailedPrecondition, "LOST"},
 	{ErrLimit, connect.CodeFailedPrecondition, "OTHER_LIMIT"},
@@ -99,6 +104,8 @@ var kinds = []kind{
 	{ErrNoJob, connect.CodeFailedPrecondition, "NO_JOB"},
 	{ErrNotesUnsupported, connect.CodeUnimplemented, "NOTES_UNSUPPORTED"},
 	{ErrNotShared, connect.CodeUnimplemented, "SHARING_UNSUPPORTED"},
+	{ErrNoReservations, connect.CodeUnimplemented, "RESERVATIONS_UNSUPPORTED"},
+	{ErrLeaseLength, connect.CodeInvalidArgument, "LEASE_LENGTH"},
 	{ErrNoTickets, connect.CodeUnimplemented, "TICKETS_UNSUPPORTED"},
 	{ErrNoteUncertain, connect.CodeUnknown, "NOTE_UNCERTAIN"},
 }

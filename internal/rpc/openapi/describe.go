@@ -167,10 +167,16 @@ func kind(f protoreflect.FieldDescriptor) []string {
 		return []string{"type: integer", "format: int32"}
 	case protoreflect.Uint32Kind:
 		return []string{"type: integer", "format: uint32"}
-	case protoreflect.Int64Kind:
+	case protoreflect.Int64Kind, protoreflect.Sfixed64Kind:
 		return []string{"type: string", "format: int64"}
-	case protoreflect.Uint64Kind:
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
 		return []string{"type: string", "format: uint64"}
+	case protoreflect.EnumKind:
+		names := make([]string, f.Enum().Values().Len())
+		for i := range names {
+			names[i] = string(f.Enum().Values().Get(i).Name())
+		}
+		return []string{"type: string", "enum: [" + strings.Join(names, ", ") + "]"}
 	case protoreflect.MessageKind:
 		switch f.Message().FullName() {
 		case "google.protobuf.Duration":

@@ -60,6 +60,7 @@ func EncodeHolder(h *view.Holder) *conchv1.Holder {
 	return &conchv1.Holder{
 		Peer: h.Peer, Token: h.Token, Label: h.Label, Trace: h.Trace, Leads: h.Leads,
 		Since: EncodeTime(h.Since), Deadline: EncodeTime(h.Deadline), Ended: h.Ended, Silent: h.Silent, Share: h.Share,
+		Reservation: encodeReservation(h.Reservation),
 	}
 }
 
@@ -107,6 +108,7 @@ func DecodeHolder(h *conchv1.Holder) view.Holder {
 	return view.Holder{
 		Peer: h.GetPeer(), Token: h.GetToken(), Label: h.GetLabel(), Trace: h.GetTrace(), Leads: h.GetLeads(),
 		Since: DecodeTime(h.GetSince()), Deadline: DecodeTime(h.GetDeadline()), Ended: h.GetEnded(), Silent: h.GetSilent(), Share: h.GetShare(),
+		Reservation: decodeReservation(h.GetReservation()),
 	}
 }
 
@@ -124,4 +126,21 @@ func DecodeTime(t *timestamppb.Timestamp) time.Time {
 		return time.Time{}
 	}
 	return t.AsTime()
+}
+
+func encodeReservation(r *view.Reservation) *conchv1.Reservation {
+	if r == nil {
+		return nil
+	}
+	return &conchv1.Reservation{Token: r.Token, Label: r.Label, Since: EncodeTime(r.Since), Renewed: EncodeTime(r.Renewed), Until: EncodeTime(r.Until), Ended: r.Ended}
+}
+
+func decodeReservation(r *conchv1.Reservation) *view.Reservation {
+	if r == nil {
+		return nil
+	}
+	return &view.Reservation{
+		Token: r.GetToken(), Label: r.GetLabel(), Ended: r.GetEnded(),
+		Since: DecodeTime(r.GetSince()), Renewed: DecodeTime(r.GetRenewed()), Until: DecodeTime(r.GetUntil()),
+	}
 }

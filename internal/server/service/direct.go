@@ -132,7 +132,7 @@ func (d *direct) call(c *mux.Call, procedure string, request []byte) {
 			return
 		}
 		leave := d.locks.acquire(c.Context(), &r, func(lease session.Lease, err error) {
-			answer, err := granted(lease, err)
+			answer, err := granted(&r, lease, err)
 			respond(c, answer, err)
 		})
 		c.Gone(func() { leave(context.Canceled) })

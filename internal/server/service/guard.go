@@ -85,6 +85,7 @@ func lasting(r *http.Request) bool {
 	switch r.URL.Path {
 	case conchv1connect.LocksAcquireProcedure, conchv1connect.LocksRecallProcedure, conchv1connect.LocksTicketProcedure, conchv1connect.LocksResumeProcedure,
 		conchv1connect.LocksBeginProcedure, conchv1connect.LocksFailProcedure, conchv1connect.VotersChangeProcedure,
+		conchv1connect.LocksAllowReservationsProcedure, conchv1connect.LocksReserveProcedure,
 		conchv1connect.LocksSetNoteProcedure, conchv1connect.LocksCompleteProcedure, conchv1connect.LocksRememberProcedure:
 		return true
 	}

@@ -163,15 +163,16 @@ func (l *locks) Close(ctx context.Context, r *conchv1.CloseRequest) (*conchv1.Cl
 
 // Acquire implements conchv1connect.LocksHandler.
 func (l *locks) Acquire(ctx context.Context, r *conchv1.AcquireRequest) (*conchv1.AcquireResponse, error) {
-	return granted(awaitLease(ctx, func(answer func(session.Lease, error)) func(error) { return l.acquire(ctx, r, answer) }))
+	lease, err := awaitLease(ctx, func(answer func(session.Lease, error)) func(error) { return l.acquire(ctx, r, answer) })
+	return granted(r, lease, err)
 }
 
 // granted encodes the outcome of Acquire.
-func granted(lease session.Lease, err error) (*conchv1.AcquireResponse, error) {
+func granted(r *conchv1.AcquireRequest, lease session.Lease, err error) (*conchv1.AcquireResponse, error) {
 	if err != nil {
 		return nil, refuse(err)
 	}
-	return &conchv1.AcquireResponse{Lease: encodeLease(lease)}, nil
+	return &conchv1.AcquireResponse{Lease: encodeLease(lease), Purpose: r.GetPurpose()}, nil
 }
 
 // awaitLease begins a call and waits for its answer. It leaves the call when ctx ends.
@@ -190,6 +191,9 @@ func awaitLease(ctx context.Context, begin func(answer func(session.Lease, error
 // acquire decodes a call and passes it to session.Session.Acquire, whose contract it shares.
 func (l *locks) acquire(ctx context.Context, r *conchv1.AcquireRequest, answer func(session.Lease, error)) (leave func(why error)) {
 	want, err := decodeAcquire(r)
+	if err == nil {
+		want.Options.Claim, err = decodeClaim(ctx, r, want.Options.Share)
+	}
 	var s *session.Session
 	if err == nil {
 		s, err = l.sessions.Find(r.GetSession(), l.access.who(ctx), r.GetAskedNs())

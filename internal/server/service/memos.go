@@ -134,6 +134,9 @@ func (l *locks) waiting() map[string]handler {
 		conchv1connect.LocksRememberProcedure: unary[conchv1.RememberRequest](l.Remember),
 		conchv1connect.LocksTicketProcedure:   unary[conchv1.TicketRequest](l.Ticket),
 		conchv1connect.LocksResumeProcedure:   unary[conchv1.ResumeRequest](l.Resume),
+		conchv1connect.LocksReserveProcedure:  unary[conchv1.ReserveRequest](l.Reserve),
+
+		conchv1connect.LocksAllowReservationsProcedure: unary[conchv1.AllowReservationsRequest](l.AllowReservations),
 	}
 }
 

@@ -116,7 +116,7 @@ func (v *views) Ask(ctx context.Context, r *conchv1.AskRequest) (*conchv1.AskRes
 // End implements conchv1connect.ViewsHandler.
 func (v *views) End(ctx context.Context, r *conchv1.EndRequest) (*conchv1.EndResponse, error) {
 	h, err := v.steer(ctx, rules.End, r.GetLock(), node.Demand{
-		End: true, Token: algo.Token(r.GetToken()), By: r.GetBy(), Reason: r.GetReason(), Identity: connOf(ctx).identity().String(),
+		End: true, Now: r.GetNow(), Token: algo.Token(r.GetToken()), By: r.GetBy(), Reason: r.GetReason(), Identity: connOf(ctx).identity().String(),
 	})
 	if err != nil {
 		return nil, err
@@ -124,6 +124,9 @@ func (v *views) End(ctx context.Context, r *conchv1.EndRequest) (*conchv1.EndRes
 	answer := &conchv1.EndResponse{Holder: viewcodec.EncodeHolder(&h)}
 	if !h.Deadline.IsZero() {
 		answer.Wait = durationpb.New(max(0, time.Until(h.Deadline)))
+	}
+	if r := h.Reservation; r != nil && r.Until.After(h.Deadline) {
+		answer.Wait = durationpb.New(max(0, time.Until(r.Until)))
 	}
 	return answer, nil
 }

@@ -35,7 +35,7 @@
 //     undoes a later change. This relies on the clock readings and sequence numbers in calls.
 //  6. Every call is answered exactly once.
 //  7. Load delays or refuses only new requests. It never holds up a keep-alive, a release, a
-//     repeated call, or a hold that is resumed.
+//     repeated call, a hold that is resumed, or a visit under a reservation.
 //
 // # Concurrency
 //

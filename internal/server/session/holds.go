@@ -6,6 +6,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/rpc/fault"
 )
 
@@ -45,8 +46,13 @@ func (r *request) explain(err error) error {
 	}
 }
 
-// Token returns the fencing token.
-func (h Hold) Token() algo.Token { return h.r.hold.Token() }
+// Token returns the fencing token with which notes and runs are recorded.
+func (h Hold) Token() algo.Token { return h.r.hold.RecordToken() }
+
+// Reserve is that of locker.Visit.
+func (h Hold) Reserve(ctx context.Context, c reservation.Change) error {
+	return h.r.hold.Reserve(ctx, c)
+}
 
 // Label returns the label of the request, or else that of the session.
 func (h Hold) Label() string { return h.r.Options.Label }

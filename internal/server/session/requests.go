@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/rpc/fault"
 )
 
@@ -47,6 +48,11 @@ type Request struct {
 	Move     *locker.Move
 	Ticket   string
 	Sequence uint64
+}
+
+// continues reports whether the request keeps a lock that its client already has. Load never delays it.
+func (r *Request) continues() bool {
+	return r.Move != nil || r.Options.Claim.Purpose == reservation.ToVisit
 }
 
 // request is a Request in a session. Its Asked is the latest of all its calls, and its Ticket is
@@ -128,7 +134,7 @@ func (s *Session) admit(want Request, allowed bool) (*request, context.Context, 
 	s.usage.waiting++
 	t.waiting++
 	t.work.Add(1) // See settle.
-	if want.Move == nil && !s.pass(ctx, r) {
+	if !want.continues() && !s.pass(ctx, r) {
 		return r, nil, nil
 	}
 	return r, ctx, nil
@@ -140,6 +146,8 @@ func (r *request) checkSame(want Request) error {
 	switch {
 	case r.Lock != want.Lock:
 		return ConflictError(fmt.Sprintf("request_id %q belongs to a request for lock %q: %s", r.ID, r.Lock, advice))
+	case r.Options.Claim.Purpose != want.Options.Claim.Purpose || r.Options.Claim.Owner != want.Options.Claim.Owner:
+		return ConflictError(fmt.Sprintf("request_id %q belongs to a request with another owner or purpose: %s", r.ID, advice))
 	case r.Options.Share != want.Options.Share && want.Move == nil:
 		return ConflictError(fmt.Sprintf("request_id %q belongs to a request for another share of lock %q: %s", r.ID, r.Lock, advice))
 	}
@@ -150,7 +158,7 @@ func (r *request) checkSame(want Request) error {
 // The caller holds table.mu.
 func (s *Session) checkRoom(want Request) error {
 	t, limit := s.table, s.table.cfg.MaxWaiting
-	if want.Move != nil {
+	if want.continues() {
 		limit *= 2 // Requests that wait for a lock must not keep a hold from moving here.
 	}
 	// The requests at the gate may soon be granted, so a refusal because of them is only temporary.
@@ -161,7 +169,7 @@ func (s *Session) checkRoom(want Request) error {
 		return fault.Errorf(fault.ErrTooMany, "programs wait %d times for locks at this peer, and that is the limit", limit)
 	case overQuota(s.usage.waiting, waiting, limit):
 		return fault.Errorf(fault.ErrTooMany, "this client has %d requests that wait at the peer, and the rest is kept for others", s.usage.waiting)
-	case want.Move == nil && (t.full() || t.overloaded() || overQuota(s.usage.waiting, t.waiting, limit)):
+	case !want.continues() && (t.full() || t.overloaded() || overQuota(s.usage.waiting, t.waiting, limit)):
 		return errOverloaded
 	}
 	return nil
@@ -169,8 +177,9 @@ func (s *Session) checkRoom(want Request) error {
 
 // room returns how many requests the session may have before it refuses this one. A hold that is
 // resumed in its own session counts twice until it has replaced itself, so each has a second place.
+// The visits of long leases use those places, too.
 func (s *Session) room(want Request) int {
-	if want.Move != nil && s.findHold(want.Lock, want.Move.Number) != nil {
+	if want.Options.Claim.Purpose == reservation.ToVisit || want.Move != nil && s.findHold(want.Lock, want.Move.Number) != nil {
 		return 2 * MaxRequests
 	}
 	return MaxRequests

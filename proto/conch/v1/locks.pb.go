@@ -25,6 +25,115 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// Purpose says what an owner wants a hold for. A visit is a hold that only reads or writes what the lock
+// remembers. Release it at once: it gets no ticket, and the peer ends it after 30 s and two TTLs.
+type Purpose int32
+
+const (
+	Purpose_PURPOSE_UNSPECIFIED Purpose = 0 // a plain hold, which waits while the lock is reserved
+	// A visit for ACTION_BEGIN. It waits while another owner has the lock. The reservation gets its token.
+	Purpose_PURPOSE_BEGIN Purpose = 1
+	// A visit under the owner's reservation, or else the error NOT_RESERVED. Notes and runs are recorded
+	// with the token of the reservation.
+	Purpose_PURPOSE_VISIT Purpose = 2
+	Purpose_PURPOSE_STEP  Purpose = 3 // an ordinary hold under the owner's reservation, or else the error NOT_RESERVED
+)
+
+// Enum value maps for Purpose.
+var (
+	Purpose_name = map[int32]string{
+		0: "PURPOSE_UNSPECIFIED",
+		1: "PURPOSE_BEGIN",
+		2: "PURPOSE_VISIT",
+		3: "PURPOSE_STEP",
+	}
+	Purpose_value = map[string]int32{
+		"PURPOSE_UNSPECIFIED": 0,
+		"PURPOSE_BEGIN":       1,
+		"PURPOSE_VISIT":       2,
+		"PURPOSE_STEP":        3,
+	}
+)
+
+func (x Purpose) Enum() *Purpose {
+	p := new(Purpose)
+	*p = x
+	return p
+}
+
+func (x Purpose) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Purpose) Descriptor() protoreflect.EnumDescriptor {
+	return file_conch_v1_locks_proto_enumTypes[0].Descriptor()
+}
+
+func (Purpose) Type() protoreflect.EnumType {
+	return &file_conch_v1_locks_proto_enumTypes[0]
+}
+
+func (x Purpose) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Purpose.Descriptor instead.
+func (Purpose) EnumDescriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{0}
+}
+
+type ReserveRequest_Action int32
+
+const (
+	ReserveRequest_ACTION_UNSPECIFIED ReserveRequest_Action = 0
+	ReserveRequest_ACTION_BEGIN       ReserveRequest_Action = 1
+	ReserveRequest_ACTION_RENEW       ReserveRequest_Action = 2 // Within a step, the new length is at least the previous one.
+	ReserveRequest_ACTION_REMOVE      ReserveRequest_Action = 3 // Stop relying on the reservation first.
+)
+
+// Enum value maps for ReserveRequest_Action.
+var (
+	ReserveRequest_Action_name = map[int32]string{
+		0: "ACTION_UNSPECIFIED",
+		1: "ACTION_BEGIN",
+		2: "ACTION_RENEW",
+		3: "ACTION_REMOVE",
+	}
+	ReserveRequest_Action_value = map[string]int32{
+		"ACTION_UNSPECIFIED": 0,
+		"ACTION_BEGIN":       1,
+		"ACTION_RENEW":       2,
+		"ACTION_REMOVE":      3,
+	}
+)
+
+func (x ReserveRequest_Action) Enum() *ReserveRequest_Action {
+	p := new(ReserveRequest_Action)
+	*p = x
+	return p
+}
+
+func (x ReserveRequest_Action) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ReserveRequest_Action) Descriptor() protoreflect.EnumDescriptor {
+	return file_conch_v1_locks_proto_enumTypes[1].Descriptor()
+}
+
+func (ReserveRequest_Action) Type() protoreflect.EnumType {
+	return &file_conch_v1_locks_proto_enumTypes[1]
+}
+
+func (x ReserveRequest_Action) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ReserveRequest_Action.Descriptor instead.
+func (ReserveRequest_Action) EnumDescriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{16, 0}
+}
+
 // Share is how much of a lock a hold takes. Those that have it at the same time must name the
 // same number of parts.
 type Share struct {
@@ -871,8 +980,11 @@ type AcquireRequest struct {
 	Trace     string                 `protobuf:"bytes,8,opt,name=trace,proto3" json:"trace,omitempty"` // the span in which it waits and holds, as in a traceparent header: at most 200 bytes
 	// How much of the lock; all of it if absent. FAILED_PRECONDITION: others have it in another
 	// number of parts. UNIMPLEMENTED: this cluster cannot share locks.
-	Share         *Share `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
-	Leads         bool   `protobuf:"varint,10,opt,name=leads,proto3" json:"leads,omitempty"` // Views list it as a candidate for the lead, and as the leader. Nothing else changes.
+	Share *Share `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
+	Leads bool   `protobuf:"varint,10,opt,name=leads,proto3" json:"leads,omitempty"` // Views list it as a candidate for the lead, and as the leader. Nothing else changes.
+	// The owner of a reservation: 1 to 200 bytes, which no view shows. It needs a purpose and the whole lock.
+	Owner         string  `protobuf:"bytes,11,opt,name=owner,proto3" json:"owner,omitempty"`
+	Purpose       Purpose `protobuf:"varint,12,opt,name=purpose,proto3,enum=conch.v1.Purpose" json:"purpose,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -977,9 +1089,25 @@ func (x *AcquireRequest) GetLeads() bool {
 	return false
 }
 
+func (x *AcquireRequest) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *AcquireRequest) GetPurpose() Purpose {
+	if x != nil {
+		return x.Purpose
+	}
+	return Purpose_PURPOSE_UNSPECIFIED
+}
+
 type AcquireResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lease         *Lease                 `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Lease *Lease                 `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
+	// That of the request. An older peer ignores the owner, and leaves this out: release such a hold.
+	Purpose       Purpose `protobuf:"varint,2,opt,name=purpose,proto3,enum=conch.v1.Purpose" json:"purpose,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1021,6 +1149,238 @@ func (x *AcquireResponse) GetLease() *Lease {
 	return nil
 }
 
+func (x *AcquireResponse) GetPurpose() Purpose {
+	if x != nil {
+		return x.Purpose
+	}
+	return Purpose_PURPOSE_UNSPECIFIED
+}
+
+type AllowReservationsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`   // that is to be reserved
+	Lease         *durationpb.Duration   `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"` // of a hold that will renew itself; the peer checks it against its TTL
+	Try           bool                   `protobuf:"varint,3,opt,name=try,proto3" json:"try,omitempty"`    // give up after three TTLs and 5 s, with DEADLINE_EXCEEDED
+	By            string                 `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`       // who asks, for the audit log: at most 200 bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AllowReservationsRequest) Reset() {
+	*x = AllowReservationsRequest{}
+	mi := &file_conch_v1_locks_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AllowReservationsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AllowReservationsRequest) ProtoMessage() {}
+
+func (x *AllowReservationsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AllowReservationsRequest.ProtoReflect.Descriptor instead.
+func (*AllowReservationsRequest) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *AllowReservationsRequest) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
+func (x *AllowReservationsRequest) GetLease() *durationpb.Duration {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+func (x *AllowReservationsRequest) GetTry() bool {
+	if x != nil {
+		return x.Try
+	}
+	return false
+}
+
+func (x *AllowReservationsRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+type AllowReservationsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AllowReservationsResponse) Reset() {
+	*x = AllowReservationsResponse{}
+	mi := &file_conch_v1_locks_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AllowReservationsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AllowReservationsResponse) ProtoMessage() {}
+
+func (x *AllowReservationsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AllowReservationsResponse.ProtoReflect.Descriptor instead.
+func (*AllowReservationsResponse) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{15}
+}
+
+type ReserveRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Without a session, token names a running step at any peer. A visit would wait for the end of that step.
+	Session       string                `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Lock          string                `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
+	Token         uint64                `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"` // of the hold
+	Owner         string                `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"`
+	Action        ReserveRequest_Action `protobuf:"varint,5,opt,name=action,proto3,enum=conch.v1.ReserveRequest_Action" json:"action,omitempty"`
+	Length        *durationpb.Duration  `protobuf:"bytes,6,opt,name=length,proto3" json:"length,omitempty"` // to begin or renew: 1 s to 30 days
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReserveRequest) Reset() {
+	*x = ReserveRequest{}
+	mi := &file_conch_v1_locks_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReserveRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReserveRequest) ProtoMessage() {}
+
+func (x *ReserveRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReserveRequest.ProtoReflect.Descriptor instead.
+func (*ReserveRequest) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ReserveRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *ReserveRequest) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
+func (x *ReserveRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *ReserveRequest) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *ReserveRequest) GetAction() ReserveRequest_Action {
+	if x != nil {
+		return x.Action
+	}
+	return ReserveRequest_ACTION_UNSPECIFIED
+}
+
+func (x *ReserveRequest) GetLength() *durationpb.Duration {
+	if x != nil {
+		return x.Length
+	}
+	return nil
+}
+
+type ReserveResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReserveResponse) Reset() {
+	*x = ReserveResponse{}
+	mi := &file_conch_v1_locks_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReserveResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReserveResponse) ProtoMessage() {}
+
+func (x *ReserveResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_locks_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReserveResponse.ProtoReflect.Descriptor instead.
+func (*ReserveResponse) Descriptor() ([]byte, []int) {
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{17}
+}
+
 type CancelRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
@@ -1032,7 +1392,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[14]
+	mi := &file_conch_v1_locks_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1044,7 +1404,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[14]
+	mi := &file_conch_v1_locks_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1057,7 +1417,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{14}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CancelRequest) GetSession() string {
@@ -1092,7 +1452,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[15]
+	mi := &file_conch_v1_locks_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1104,7 +1464,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[15]
+	mi := &file_conch_v1_locks_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1117,7 +1477,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{15}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CancelResponse) GetWaitsFor() []string {
@@ -1151,7 +1511,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[16]
+	mi := &file_conch_v1_locks_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1163,7 +1523,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[16]
+	mi := &file_conch_v1_locks_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1176,7 +1536,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{16}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReleaseRequest) GetSession() string {
@@ -1230,7 +1590,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[17]
+	mi := &file_conch_v1_locks_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1242,7 +1602,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[17]
+	mi := &file_conch_v1_locks_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1255,7 +1615,7 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{17}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReleaseResponse) GetEnded() bool {
@@ -1292,7 +1652,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[18]
+	mi := &file_conch_v1_locks_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1664,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[18]
+	mi := &file_conch_v1_locks_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1677,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{18}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RecallRequest) GetSession() string {
@@ -1367,7 +1727,7 @@ type RecallResponse struct {
 
 func (x *RecallResponse) Reset() {
 	*x = RecallResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[19]
+	mi := &file_conch_v1_locks_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1379,7 +1739,7 @@ func (x *RecallResponse) String() string {
 func (*RecallResponse) ProtoMessage() {}
 
 func (x *RecallResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[19]
+	mi := &file_conch_v1_locks_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1392,7 +1752,7 @@ func (x *RecallResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallResponse.ProtoReflect.Descriptor instead.
 func (*RecallResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{19}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RecallResponse) GetMemo() *Memo {
@@ -1440,7 +1800,7 @@ type SetNoteRequest struct {
 
 func (x *SetNoteRequest) Reset() {
 	*x = SetNoteRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[20]
+	mi := &file_conch_v1_locks_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1452,7 +1812,7 @@ func (x *SetNoteRequest) String() string {
 func (*SetNoteRequest) ProtoMessage() {}
 
 func (x *SetNoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[20]
+	mi := &file_conch_v1_locks_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1465,7 +1825,7 @@ func (x *SetNoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNoteRequest.ProtoReflect.Descriptor instead.
 func (*SetNoteRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{20}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetNoteRequest) GetSession() string {
@@ -1518,7 +1878,7 @@ type SetNoteResponse struct {
 
 func (x *SetNoteResponse) Reset() {
 	*x = SetNoteResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[21]
+	mi := &file_conch_v1_locks_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1530,7 +1890,7 @@ func (x *SetNoteResponse) String() string {
 func (*SetNoteResponse) ProtoMessage() {}
 
 func (x *SetNoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[21]
+	mi := &file_conch_v1_locks_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1543,7 +1903,7 @@ func (x *SetNoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNoteResponse.ProtoReflect.Descriptor instead.
 func (*SetNoteResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{21}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{25}
 }
 
 type BeginRequest struct {
@@ -1579,7 +1939,7 @@ type BeginRequest struct {
 
 func (x *BeginRequest) Reset() {
 	*x = BeginRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[22]
+	mi := &file_conch_v1_locks_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1591,7 +1951,7 @@ func (x *BeginRequest) String() string {
 func (*BeginRequest) ProtoMessage() {}
 
 func (x *BeginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[22]
+	mi := &file_conch_v1_locks_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1604,7 +1964,7 @@ func (x *BeginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRequest.ProtoReflect.Descriptor instead.
 func (*BeginRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{22}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *BeginRequest) GetSession() string {
@@ -1744,7 +2104,7 @@ type BeginResponse struct {
 
 func (x *BeginResponse) Reset() {
 	*x = BeginResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[23]
+	mi := &file_conch_v1_locks_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1756,7 +2116,7 @@ func (x *BeginResponse) String() string {
 func (*BeginResponse) ProtoMessage() {}
 
 func (x *BeginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[23]
+	mi := &file_conch_v1_locks_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1769,7 +2129,7 @@ func (x *BeginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginResponse.ProtoReflect.Descriptor instead.
 func (*BeginResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{23}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *BeginResponse) GetKey() string {
@@ -1829,7 +2189,7 @@ type FailRequest struct {
 
 func (x *FailRequest) Reset() {
 	*x = FailRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[24]
+	mi := &file_conch_v1_locks_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1841,7 +2201,7 @@ func (x *FailRequest) String() string {
 func (*FailRequest) ProtoMessage() {}
 
 func (x *FailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[24]
+	mi := &file_conch_v1_locks_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1854,7 +2214,7 @@ func (x *FailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRequest.ProtoReflect.Descriptor instead.
 func (*FailRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{24}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FailRequest) GetSession() string {
@@ -1914,7 +2274,7 @@ type FailResponse struct {
 
 func (x *FailResponse) Reset() {
 	*x = FailResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[25]
+	mi := &file_conch_v1_locks_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1926,7 +2286,7 @@ func (x *FailResponse) String() string {
 func (*FailResponse) ProtoMessage() {}
 
 func (x *FailResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[25]
+	mi := &file_conch_v1_locks_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1939,7 +2299,7 @@ func (x *FailResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailResponse.ProtoReflect.Descriptor instead.
 func (*FailResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{25}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{29}
 }
 
 type CompleteRequest struct {
@@ -1958,7 +2318,7 @@ type CompleteRequest struct {
 
 func (x *CompleteRequest) Reset() {
 	*x = CompleteRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[26]
+	mi := &file_conch_v1_locks_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1970,7 +2330,7 @@ func (x *CompleteRequest) String() string {
 func (*CompleteRequest) ProtoMessage() {}
 
 func (x *CompleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[26]
+	mi := &file_conch_v1_locks_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1983,7 +2343,7 @@ func (x *CompleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompleteRequest.ProtoReflect.Descriptor instead.
 func (*CompleteRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{26}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CompleteRequest) GetSession() string {
@@ -2036,7 +2396,7 @@ type CompleteResponse struct {
 
 func (x *CompleteResponse) Reset() {
 	*x = CompleteResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[27]
+	mi := &file_conch_v1_locks_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2048,7 +2408,7 @@ func (x *CompleteResponse) String() string {
 func (*CompleteResponse) ProtoMessage() {}
 
 func (x *CompleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[27]
+	mi := &file_conch_v1_locks_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2061,7 +2421,7 @@ func (x *CompleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompleteResponse.ProtoReflect.Descriptor instead.
 func (*CompleteResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{27}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{31}
 }
 
 type RememberRequest struct {
@@ -2079,7 +2439,7 @@ type RememberRequest struct {
 
 func (x *RememberRequest) Reset() {
 	*x = RememberRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[28]
+	mi := &file_conch_v1_locks_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2451,7 @@ func (x *RememberRequest) String() string {
 func (*RememberRequest) ProtoMessage() {}
 
 func (x *RememberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[28]
+	mi := &file_conch_v1_locks_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2464,7 @@ func (x *RememberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RememberRequest.ProtoReflect.Descriptor instead.
 func (*RememberRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{28}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RememberRequest) GetSession() string {
@@ -2165,7 +2525,7 @@ type RememberResponse struct {
 
 func (x *RememberResponse) Reset() {
 	*x = RememberResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[29]
+	mi := &file_conch_v1_locks_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2177,7 +2537,7 @@ func (x *RememberResponse) String() string {
 func (*RememberResponse) ProtoMessage() {}
 
 func (x *RememberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[29]
+	mi := &file_conch_v1_locks_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2190,7 +2550,7 @@ func (x *RememberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RememberResponse.ProtoReflect.Descriptor instead.
 func (*RememberResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{29}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RememberResponse) GetStale() bool {
@@ -2213,7 +2573,7 @@ type DowngradeRequest struct {
 
 func (x *DowngradeRequest) Reset() {
 	*x = DowngradeRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[30]
+	mi := &file_conch_v1_locks_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2225,7 +2585,7 @@ func (x *DowngradeRequest) String() string {
 func (*DowngradeRequest) ProtoMessage() {}
 
 func (x *DowngradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[30]
+	mi := &file_conch_v1_locks_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2238,7 +2598,7 @@ func (x *DowngradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DowngradeRequest.ProtoReflect.Descriptor instead.
 func (*DowngradeRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{30}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DowngradeRequest) GetSession() string {
@@ -2284,7 +2644,7 @@ type DowngradeResponse struct {
 
 func (x *DowngradeResponse) Reset() {
 	*x = DowngradeResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[31]
+	mi := &file_conch_v1_locks_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2296,7 +2656,7 @@ func (x *DowngradeResponse) String() string {
 func (*DowngradeResponse) ProtoMessage() {}
 
 func (x *DowngradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[31]
+	mi := &file_conch_v1_locks_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2309,7 +2669,7 @@ func (x *DowngradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DowngradeResponse.ProtoReflect.Descriptor instead.
 func (*DowngradeResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{31}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{35}
 }
 
 type TicketRequest struct {
@@ -2324,7 +2684,7 @@ type TicketRequest struct {
 
 func (x *TicketRequest) Reset() {
 	*x = TicketRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[32]
+	mi := &file_conch_v1_locks_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2336,7 +2696,7 @@ func (x *TicketRequest) String() string {
 func (*TicketRequest) ProtoMessage() {}
 
 func (x *TicketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[32]
+	mi := &file_conch_v1_locks_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2349,7 +2709,7 @@ func (x *TicketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketRequest.ProtoReflect.Descriptor instead.
 func (*TicketRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{32}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *TicketRequest) GetSession() string {
@@ -2391,7 +2751,7 @@ type TicketResponse struct {
 
 func (x *TicketResponse) Reset() {
 	*x = TicketResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[33]
+	mi := &file_conch_v1_locks_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2403,7 +2763,7 @@ func (x *TicketResponse) String() string {
 func (*TicketResponse) ProtoMessage() {}
 
 func (x *TicketResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[33]
+	mi := &file_conch_v1_locks_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2416,7 +2776,7 @@ func (x *TicketResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TicketResponse.ProtoReflect.Descriptor instead.
 func (*TicketResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{33}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *TicketResponse) GetTicket() string {
@@ -2454,7 +2814,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_conch_v1_locks_proto_msgTypes[34]
+	mi := &file_conch_v1_locks_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2466,7 +2826,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[34]
+	mi := &file_conch_v1_locks_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2479,7 +2839,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{34}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ResumeRequest) GetSession() string {
@@ -2561,7 +2921,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_conch_v1_locks_proto_msgTypes[35]
+	mi := &file_conch_v1_locks_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2573,7 +2933,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_locks_proto_msgTypes[35]
+	mi := &file_conch_v1_locks_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2586,7 +2946,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_locks_proto_rawDescGZIP(), []int{35}
+	return file_conch_v1_locks_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ResumeResponse) GetLease() *Lease {
@@ -2661,7 +3021,7 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x14WatchSessionResponse\"(\n" +
 	"\fCloseRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\"\x0f\n" +
-	"\rCloseResponse\"\xa2\x02\n" +
+	"\rCloseResponse\"\xe5\x02\n" +
 	"\x0eAcquireRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1d\n" +
 	"\n" +
@@ -2674,9 +3034,31 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x05trace\x18\b \x01(\tR\x05trace\x12%\n" +
 	"\x05share\x18\t \x01(\v2\x0f.conch.v1.ShareR\x05share\x12\x14\n" +
 	"\x05leads\x18\n" +
-	" \x01(\bR\x05leads\"8\n" +
+	" \x01(\bR\x05leads\x12\x14\n" +
+	"\x05owner\x18\v \x01(\tR\x05owner\x12+\n" +
+	"\apurpose\x18\f \x01(\x0e2\x11.conch.v1.PurposeR\apurpose\"e\n" +
 	"\x0fAcquireResponse\x12%\n" +
-	"\x05lease\x18\x01 \x01(\v2\x0f.conch.v1.LeaseR\x05lease\"\\\n" +
+	"\x05lease\x18\x01 \x01(\v2\x0f.conch.v1.LeaseR\x05lease\x12+\n" +
+	"\apurpose\x18\x02 \x01(\x0e2\x11.conch.v1.PurposeR\apurpose\"\x81\x01\n" +
+	"\x18AllowReservationsRequest\x12\x12\n" +
+	"\x04lock\x18\x01 \x01(\tR\x04lock\x12/\n" +
+	"\x05lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x12\x10\n" +
+	"\x03try\x18\x03 \x01(\bR\x03try\x12\x0e\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\"\x1b\n" +
+	"\x19AllowReservationsResponse\"\xaf\x02\n" +
+	"\x0eReserveRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x14\n" +
+	"\x05owner\x18\x04 \x01(\tR\x05owner\x127\n" +
+	"\x06action\x18\x05 \x01(\x0e2\x1f.conch.v1.ReserveRequest.ActionR\x06action\x121\n" +
+	"\x06length\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06length\"W\n" +
+	"\x06Action\x12\x16\n" +
+	"\x12ACTION_UNSPECIFIED\x10\x00\x12\x10\n" +
+	"\fACTION_BEGIN\x10\x01\x12\x10\n" +
+	"\fACTION_RENEW\x10\x02\x12\x11\n" +
+	"\rACTION_REMOVE\x10\x03\"\x11\n" +
+	"\x0fReserveResponse\"\\\n" +
 	"\rCancelRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1d\n" +
 	"\n" +
@@ -2798,7 +3180,12 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x05leads\x18\n" +
 	" \x01(\bR\x05leads\"7\n" +
 	"\x0eResumeResponse\x12%\n" +
-	"\x05lease\x18\x01 \x01(\v2\x0f.conch.v1.LeaseR\x05lease2\xf9\a\n" +
+	"\x05lease\x18\x01 \x01(\v2\x0f.conch.v1.LeaseR\x05lease*Z\n" +
+	"\aPurpose\x12\x17\n" +
+	"\x13PURPOSE_UNSPECIFIED\x10\x00\x12\x11\n" +
+	"\rPURPOSE_BEGIN\x10\x01\x12\x11\n" +
+	"\rPURPOSE_VISIT\x10\x02\x12\x10\n" +
+	"\fPURPOSE_STEP\x10\x032\x97\t\n" +
 	"\x05Locks\x125\n" +
 	"\x04Open\x12\x15.conch.v1.OpenRequest\x1a\x16.conch.v1.OpenResponse\x12D\n" +
 	"\tKeepAlive\x12\x1a.conch.v1.KeepAliveRequest\x1a\x1b.conch.v1.KeepAliveResponse\x12H\n" +
@@ -2815,7 +3202,9 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\bRemember\x12\x19.conch.v1.RememberRequest\x1a\x1a.conch.v1.RememberResponse\x12D\n" +
 	"\tDowngrade\x12\x1a.conch.v1.DowngradeRequest\x1a\x1b.conch.v1.DowngradeResponse\x12;\n" +
 	"\x06Ticket\x12\x17.conch.v1.TicketRequest\x1a\x18.conch.v1.TicketResponse\x12;\n" +
-	"\x06Resume\x12\x17.conch.v1.ResumeRequest\x1a\x18.conch.v1.ResumeResponseB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
+	"\x06Resume\x12\x17.conch.v1.ResumeRequest\x1a\x18.conch.v1.ResumeResponse\x12\\\n" +
+	"\x11AllowReservations\x12\".conch.v1.AllowReservationsRequest\x1a#.conch.v1.AllowReservationsResponse\x12>\n" +
+	"\aReserve\x12\x18.conch.v1.ReserveRequest\x1a\x19.conch.v1.ReserveResponseB3Z1github.com/conchlock/conch/proto/conch/v1;conchv1b\x06proto3"
 
 var (
 	file_conch_v1_locks_proto_rawDescOnce sync.Once
@@ -2829,122 +3218,138 @@ func file_conch_v1_locks_proto_rawDescGZIP() []byte {
 	return file_conch_v1_locks_proto_rawDescData
 }
 
-var file_conch_v1_locks_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_conch_v1_locks_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_conch_v1_locks_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_conch_v1_locks_proto_goTypes = []any{
-	(*Share)(nil),                 // 0: conch.v1.Share
-	(*OpenRequest)(nil),           // 1: conch.v1.OpenRequest
-	(*OpenResponse)(nil),          // 2: conch.v1.OpenResponse
-	(*KeepAliveRequest)(nil),      // 3: conch.v1.KeepAliveRequest
-	(*KeepAliveResponse)(nil),     // 4: conch.v1.KeepAliveResponse
-	(*Renewal)(nil),               // 5: conch.v1.Renewal
-	(*Ended)(nil),                 // 6: conch.v1.Ended
-	(*Lease)(nil),                 // 7: conch.v1.Lease
-	(*WatchSessionRequest)(nil),   // 8: conch.v1.WatchSessionRequest
-	(*WatchSessionResponse)(nil),  // 9: conch.v1.WatchSessionResponse
-	(*CloseRequest)(nil),          // 10: conch.v1.CloseRequest
-	(*CloseResponse)(nil),         // 11: conch.v1.CloseResponse
-	(*AcquireRequest)(nil),        // 12: conch.v1.AcquireRequest
-	(*AcquireResponse)(nil),       // 13: conch.v1.AcquireResponse
-	(*CancelRequest)(nil),         // 14: conch.v1.CancelRequest
-	(*CancelResponse)(nil),        // 15: conch.v1.CancelResponse
-	(*ReleaseRequest)(nil),        // 16: conch.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),       // 17: conch.v1.ReleaseResponse
-	(*RecallRequest)(nil),         // 18: conch.v1.RecallRequest
-	(*RecallResponse)(nil),        // 19: conch.v1.RecallResponse
-	(*SetNoteRequest)(nil),        // 20: conch.v1.SetNoteRequest
-	(*SetNoteResponse)(nil),       // 21: conch.v1.SetNoteResponse
-	(*BeginRequest)(nil),          // 22: conch.v1.BeginRequest
-	(*BeginResponse)(nil),         // 23: conch.v1.BeginResponse
-	(*FailRequest)(nil),           // 24: conch.v1.FailRequest
-	(*FailResponse)(nil),          // 25: conch.v1.FailResponse
-	(*CompleteRequest)(nil),       // 26: conch.v1.CompleteRequest
-	(*CompleteResponse)(nil),      // 27: conch.v1.CompleteResponse
-	(*RememberRequest)(nil),       // 28: conch.v1.RememberRequest
-	(*RememberResponse)(nil),      // 29: conch.v1.RememberResponse
-	(*DowngradeRequest)(nil),      // 30: conch.v1.DowngradeRequest
-	(*DowngradeResponse)(nil),     // 31: conch.v1.DowngradeResponse
-	(*TicketRequest)(nil),         // 32: conch.v1.TicketRequest
-	(*TicketResponse)(nil),        // 33: conch.v1.TicketResponse
-	(*ResumeRequest)(nil),         // 34: conch.v1.ResumeRequest
-	(*ResumeResponse)(nil),        // 35: conch.v1.ResumeResponse
-	(*durationpb.Duration)(nil),   // 36: google.protobuf.Duration
-	(*Roll)(nil),                  // 37: conch.v1.Roll
-	(*Memo)(nil),                  // 38: conch.v1.Memo
-	(*timestamppb.Timestamp)(nil), // 39: google.protobuf.Timestamp
-	(*Run)(nil),                   // 40: conch.v1.Run
+	(Purpose)(0),                      // 0: conch.v1.Purpose
+	(ReserveRequest_Action)(0),        // 1: conch.v1.ReserveRequest.Action
+	(*Share)(nil),                     // 2: conch.v1.Share
+	(*OpenRequest)(nil),               // 3: conch.v1.OpenRequest
+	(*OpenResponse)(nil),              // 4: conch.v1.OpenResponse
+	(*KeepAliveRequest)(nil),          // 5: conch.v1.KeepAliveRequest
+	(*KeepAliveResponse)(nil),         // 6: conch.v1.KeepAliveResponse
+	(*Renewal)(nil),                   // 7: conch.v1.Renewal
+	(*Ended)(nil),                     // 8: conch.v1.Ended
+	(*Lease)(nil),                     // 9: conch.v1.Lease
+	(*WatchSessionRequest)(nil),       // 10: conch.v1.WatchSessionRequest
+	(*WatchSessionResponse)(nil),      // 11: conch.v1.WatchSessionResponse
+	(*CloseRequest)(nil),              // 12: conch.v1.CloseRequest
+	(*CloseResponse)(nil),             // 13: conch.v1.CloseResponse
+	(*AcquireRequest)(nil),            // 14: conch.v1.AcquireRequest
+	(*AcquireResponse)(nil),           // 15: conch.v1.AcquireResponse
+	(*AllowReservationsRequest)(nil),  // 16: conch.v1.AllowReservationsRequest
+	(*AllowReservationsResponse)(nil), // 17: conch.v1.AllowReservationsResponse
+	(*ReserveRequest)(nil),            // 18: conch.v1.ReserveRequest
+	(*ReserveResponse)(nil),           // 19: conch.v1.ReserveResponse
+	(*CancelRequest)(nil),             // 20: conch.v1.CancelRequest
+	(*CancelResponse)(nil),            // 21: conch.v1.CancelResponse
+	(*ReleaseRequest)(nil),            // 22: conch.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),           // 23: conch.v1.ReleaseResponse
+	(*RecallRequest)(nil),             // 24: conch.v1.RecallRequest
+	(*RecallResponse)(nil),            // 25: conch.v1.RecallResponse
+	(*SetNoteRequest)(nil),            // 26: conch.v1.SetNoteRequest
+	(*SetNoteResponse)(nil),           // 27: conch.v1.SetNoteResponse
+	(*BeginRequest)(nil),              // 28: conch.v1.BeginRequest
+	(*BeginResponse)(nil),             // 29: conch.v1.BeginResponse
+	(*FailRequest)(nil),               // 30: conch.v1.FailRequest
+	(*FailResponse)(nil),              // 31: conch.v1.FailResponse
+	(*CompleteRequest)(nil),           // 32: conch.v1.CompleteRequest
+	(*CompleteResponse)(nil),          // 33: conch.v1.CompleteResponse
+	(*RememberRequest)(nil),           // 34: conch.v1.RememberRequest
+	(*RememberResponse)(nil),          // 35: conch.v1.RememberResponse
+	(*DowngradeRequest)(nil),          // 36: conch.v1.DowngradeRequest
+	(*DowngradeResponse)(nil),         // 37: conch.v1.DowngradeResponse
+	(*TicketRequest)(nil),             // 38: conch.v1.TicketRequest
+	(*TicketResponse)(nil),            // 39: conch.v1.TicketResponse
+	(*ResumeRequest)(nil),             // 40: conch.v1.ResumeRequest
+	(*ResumeResponse)(nil),            // 41: conch.v1.ResumeResponse
+	(*durationpb.Duration)(nil),       // 42: google.protobuf.Duration
+	(*Roll)(nil),                      // 43: conch.v1.Roll
+	(*Memo)(nil),                      // 44: conch.v1.Memo
+	(*timestamppb.Timestamp)(nil),     // 45: google.protobuf.Timestamp
+	(*Run)(nil),                       // 46: conch.v1.Run
 }
 var file_conch_v1_locks_proto_depIdxs = []int32{
-	36, // 0: conch.v1.OpenRequest.ttl:type_name -> google.protobuf.Duration
-	36, // 1: conch.v1.OpenResponse.ttl:type_name -> google.protobuf.Duration
-	37, // 2: conch.v1.OpenResponse.roll:type_name -> conch.v1.Roll
-	36, // 3: conch.v1.OpenResponse.grace:type_name -> google.protobuf.Duration
-	36, // 4: conch.v1.KeepAliveRequest.wait:type_name -> google.protobuf.Duration
-	7,  // 5: conch.v1.KeepAliveResponse.leases:type_name -> conch.v1.Lease
-	6,  // 6: conch.v1.KeepAliveResponse.ended:type_name -> conch.v1.Ended
-	36, // 7: conch.v1.KeepAliveResponse.peers_ttl:type_name -> google.protobuf.Duration
-	5,  // 8: conch.v1.KeepAliveResponse.renewal:type_name -> conch.v1.Renewal
-	36, // 9: conch.v1.KeepAliveResponse.grace:type_name -> google.protobuf.Duration
-	36, // 10: conch.v1.Renewal.lengths:type_name -> google.protobuf.Duration
-	36, // 11: conch.v1.Lease.length:type_name -> google.protobuf.Duration
-	36, // 12: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 13: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
-	7,  // 14: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
-	36, // 15: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
-	38, // 16: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
-	39, // 17: conch.v1.RecallResponse.now:type_name -> google.protobuf.Timestamp
-	36, // 18: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
-	40, // 19: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
-	36, // 20: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
-	36, // 21: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
-	36, // 22: conch.v1.BeginRequest.grace:type_name -> google.protobuf.Duration
-	39, // 23: conch.v1.BeginRequest.now:type_name -> google.protobuf.Timestamp
-	36, // 24: conch.v1.BeginRequest.utc_offset:type_name -> google.protobuf.Duration
-	36, // 25: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
-	40, // 26: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
-	36, // 27: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
-	38, // 28: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
-	36, // 29: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
-	0,  // 30: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
-	7,  // 31: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
-	0,  // 32: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
-	7,  // 33: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
-	1,  // 34: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
-	3,  // 35: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
-	8,  // 36: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
-	10, // 37: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
-	12, // 38: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
-	14, // 39: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
-	16, // 40: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
-	18, // 41: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
-	20, // 42: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
-	22, // 43: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
-	24, // 44: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
-	26, // 45: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
-	28, // 46: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
-	30, // 47: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
-	32, // 48: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
-	34, // 49: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
-	2,  // 50: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
-	4,  // 51: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
-	9,  // 52: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
-	11, // 53: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
-	13, // 54: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
-	15, // 55: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
-	17, // 56: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
-	19, // 57: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
-	21, // 58: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
-	23, // 59: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
-	25, // 60: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
-	27, // 61: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
-	29, // 62: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
-	31, // 63: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
-	33, // 64: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
-	35, // 65: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
-	50, // [50:66] is the sub-list for method output_type
-	34, // [34:50] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	42, // 0: conch.v1.OpenRequest.ttl:type_name -> google.protobuf.Duration
+	42, // 1: conch.v1.OpenResponse.ttl:type_name -> google.protobuf.Duration
+	43, // 2: conch.v1.OpenResponse.roll:type_name -> conch.v1.Roll
+	42, // 3: conch.v1.OpenResponse.grace:type_name -> google.protobuf.Duration
+	42, // 4: conch.v1.KeepAliveRequest.wait:type_name -> google.protobuf.Duration
+	9,  // 5: conch.v1.KeepAliveResponse.leases:type_name -> conch.v1.Lease
+	8,  // 6: conch.v1.KeepAliveResponse.ended:type_name -> conch.v1.Ended
+	42, // 7: conch.v1.KeepAliveResponse.peers_ttl:type_name -> google.protobuf.Duration
+	7,  // 8: conch.v1.KeepAliveResponse.renewal:type_name -> conch.v1.Renewal
+	42, // 9: conch.v1.KeepAliveResponse.grace:type_name -> google.protobuf.Duration
+	42, // 10: conch.v1.Renewal.lengths:type_name -> google.protobuf.Duration
+	42, // 11: conch.v1.Lease.length:type_name -> google.protobuf.Duration
+	42, // 12: conch.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 13: conch.v1.AcquireRequest.share:type_name -> conch.v1.Share
+	0,  // 14: conch.v1.AcquireRequest.purpose:type_name -> conch.v1.Purpose
+	9,  // 15: conch.v1.AcquireResponse.lease:type_name -> conch.v1.Lease
+	0,  // 16: conch.v1.AcquireResponse.purpose:type_name -> conch.v1.Purpose
+	42, // 17: conch.v1.AllowReservationsRequest.lease:type_name -> google.protobuf.Duration
+	1,  // 18: conch.v1.ReserveRequest.action:type_name -> conch.v1.ReserveRequest.Action
+	42, // 19: conch.v1.ReserveRequest.length:type_name -> google.protobuf.Duration
+	42, // 20: conch.v1.RecallRequest.wait:type_name -> google.protobuf.Duration
+	44, // 21: conch.v1.RecallResponse.memo:type_name -> conch.v1.Memo
+	45, // 22: conch.v1.RecallResponse.now:type_name -> google.protobuf.Timestamp
+	42, // 23: conch.v1.SetNoteRequest.wait:type_name -> google.protobuf.Duration
+	46, // 24: conch.v1.BeginRequest.run:type_name -> conch.v1.Run
+	42, // 25: conch.v1.BeginRequest.wait:type_name -> google.protobuf.Duration
+	42, // 26: conch.v1.BeginRequest.offset:type_name -> google.protobuf.Duration
+	42, // 27: conch.v1.BeginRequest.grace:type_name -> google.protobuf.Duration
+	45, // 28: conch.v1.BeginRequest.now:type_name -> google.protobuf.Timestamp
+	42, // 29: conch.v1.BeginRequest.utc_offset:type_name -> google.protobuf.Duration
+	42, // 30: conch.v1.FailRequest.wait:type_name -> google.protobuf.Duration
+	46, // 31: conch.v1.CompleteRequest.run:type_name -> conch.v1.Run
+	42, // 32: conch.v1.CompleteRequest.wait:type_name -> google.protobuf.Duration
+	44, // 33: conch.v1.RememberRequest.memo:type_name -> conch.v1.Memo
+	42, // 34: conch.v1.RememberRequest.wait:type_name -> google.protobuf.Duration
+	2,  // 35: conch.v1.DowngradeRequest.share:type_name -> conch.v1.Share
+	9,  // 36: conch.v1.TicketResponse.lease:type_name -> conch.v1.Lease
+	2,  // 37: conch.v1.ResumeRequest.share:type_name -> conch.v1.Share
+	9,  // 38: conch.v1.ResumeResponse.lease:type_name -> conch.v1.Lease
+	3,  // 39: conch.v1.Locks.Open:input_type -> conch.v1.OpenRequest
+	5,  // 40: conch.v1.Locks.KeepAlive:input_type -> conch.v1.KeepAliveRequest
+	10, // 41: conch.v1.Locks.Watch:input_type -> conch.v1.WatchSessionRequest
+	12, // 42: conch.v1.Locks.Close:input_type -> conch.v1.CloseRequest
+	14, // 43: conch.v1.Locks.Acquire:input_type -> conch.v1.AcquireRequest
+	20, // 44: conch.v1.Locks.Cancel:input_type -> conch.v1.CancelRequest
+	22, // 45: conch.v1.Locks.Release:input_type -> conch.v1.ReleaseRequest
+	24, // 46: conch.v1.Locks.Recall:input_type -> conch.v1.RecallRequest
+	26, // 47: conch.v1.Locks.SetNote:input_type -> conch.v1.SetNoteRequest
+	28, // 48: conch.v1.Locks.Begin:input_type -> conch.v1.BeginRequest
+	30, // 49: conch.v1.Locks.Fail:input_type -> conch.v1.FailRequest
+	32, // 50: conch.v1.Locks.Complete:input_type -> conch.v1.CompleteRequest
+	34, // 51: conch.v1.Locks.Remember:input_type -> conch.v1.RememberRequest
+	36, // 52: conch.v1.Locks.Downgrade:input_type -> conch.v1.DowngradeRequest
+	38, // 53: conch.v1.Locks.Ticket:input_type -> conch.v1.TicketRequest
+	40, // 54: conch.v1.Locks.Resume:input_type -> conch.v1.ResumeRequest
+	16, // 55: conch.v1.Locks.AllowReservations:input_type -> conch.v1.AllowReservationsRequest
+	18, // 56: conch.v1.Locks.Reserve:input_type -> conch.v1.ReserveRequest
+	4,  // 57: conch.v1.Locks.Open:output_type -> conch.v1.OpenResponse
+	6,  // 58: conch.v1.Locks.KeepAlive:output_type -> conch.v1.KeepAliveResponse
+	11, // 59: conch.v1.Locks.Watch:output_type -> conch.v1.WatchSessionResponse
+	13, // 60: conch.v1.Locks.Close:output_type -> conch.v1.CloseResponse
+	15, // 61: conch.v1.Locks.Acquire:output_type -> conch.v1.AcquireResponse
+	21, // 62: conch.v1.Locks.Cancel:output_type -> conch.v1.CancelResponse
+	23, // 63: conch.v1.Locks.Release:output_type -> conch.v1.ReleaseResponse
+	25, // 64: conch.v1.Locks.Recall:output_type -> conch.v1.RecallResponse
+	27, // 65: conch.v1.Locks.SetNote:output_type -> conch.v1.SetNoteResponse
+	29, // 66: conch.v1.Locks.Begin:output_type -> conch.v1.BeginResponse
+	31, // 67: conch.v1.Locks.Fail:output_type -> conch.v1.FailResponse
+	33, // 68: conch.v1.Locks.Complete:output_type -> conch.v1.CompleteResponse
+	35, // 69: conch.v1.Locks.Remember:output_type -> conch.v1.RememberResponse
+	37, // 70: conch.v1.Locks.Downgrade:output_type -> conch.v1.DowngradeResponse
+	39, // 71: conch.v1.Locks.Ticket:output_type -> conch.v1.TicketResponse
+	41, // 72: conch.v1.Locks.Resume:output_type -> conch.v1.ResumeResponse
+	17, // 73: conch.v1.Locks.AllowReservations:output_type -> conch.v1.AllowReservationsResponse
+	19, // 74: conch.v1.Locks.Reserve:output_type -> conch.v1.ReserveResponse
+	57, // [57:75] is the sub-list for method output_type
+	39, // [39:57] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_locks_proto_init() }
@@ -2959,13 +3364,14 @@ func file_conch_v1_locks_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_locks_proto_rawDesc), len(file_conch_v1_locks_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   36,
+			NumEnums:      2,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_conch_v1_locks_proto_goTypes,
 		DependencyIndexes: file_conch_v1_locks_proto_depIdxs,
+		EnumInfos:         file_conch_v1_locks_proto_enumTypes,
 		MessageInfos:      file_conch_v1_locks_proto_msgTypes,
 	}.Build()
 	File_conch_v1_locks_proto = out.File

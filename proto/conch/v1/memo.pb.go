@@ -27,18 +27,21 @@ const (
 
 // Memo is what a lock remembers. Peers keep and pass on fields that they do not know.
 type Memo struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Note          []byte                 `protobuf:"bytes,1,opt,name=note,proto3" json:"note,omitempty"`                                // what a holder left for later holders: at most 4096 bytes
-	Runs          []*Run                 `protobuf:"bytes,2,rep,name=runs,proto3" json:"runs,omitempty"`                                // the latest successful runs, oldest first: at most 100
-	NoteToken     uint64                 `protobuf:"varint,3,opt,name=note_token,json=noteToken,proto3" json:"note_token,omitempty"`    // the fencing token of the hold that left the note
-	Begun         *Attempt               `protobuf:"bytes,4,opt,name=begun,proto3" json:"begun,omitempty"`                              // the run that has begun and has no result yet; it runs if its token is the holder's
-	Failed        *Attempt               `protobuf:"bytes,5,opt,name=failed,proto3" json:"failed,omitempty"`                            // the latest run that has failed
-	Forgotten     *Forgotten             `protobuf:"bytes,6,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                      // what is left of the runs that have made room for others
-	Padding       []byte                 `protobuf:"bytes,7,opt,name=padding,proto3" json:"padding,omitempty"`                          // It takes the room that the result of the begun run will need.
-	Schedule      *Schedule              `protobuf:"bytes,8,opt,name=schedule,proto3" json:"schedule,omitempty"`                        // of the latest start, if that had a cron expression
-	Pause         *Pause                 `protobuf:"bytes,9,opt,name=pause,proto3" json:"pause,omitempty"`                              // It has ended if its until has passed.
-	PastPauses    []*Span                `protobuf:"bytes,10,rep,name=past_pauses,json=pastPauses,proto3" json:"past_pauses,omitempty"` // oldest first: at most 8, of which the first may stand for several
-	Limit         *Limit                 `protobuf:"bytes,11,opt,name=limit,proto3" json:"limit,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Note       []byte                 `protobuf:"bytes,1,opt,name=note,proto3" json:"note,omitempty"`                                // what a holder left for later holders: at most 4096 bytes
+	Runs       []*Run                 `protobuf:"bytes,2,rep,name=runs,proto3" json:"runs,omitempty"`                                // the latest successful runs, oldest first: at most 100
+	NoteToken  uint64                 `protobuf:"varint,3,opt,name=note_token,json=noteToken,proto3" json:"note_token,omitempty"`    // the fencing token of the hold that left the note
+	Begun      *Attempt               `protobuf:"bytes,4,opt,name=begun,proto3" json:"begun,omitempty"`                              // the run that has begun and has no result yet; it runs if its token is the holder's
+	Failed     *Attempt               `protobuf:"bytes,5,opt,name=failed,proto3" json:"failed,omitempty"`                            // the latest run that has failed
+	Forgotten  *Forgotten             `protobuf:"bytes,6,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                      // what is left of the runs that have made room for others
+	Padding    []byte                 `protobuf:"bytes,7,opt,name=padding,proto3" json:"padding,omitempty"`                          // It takes the room that the result of the begun run will need.
+	Schedule   *Schedule              `protobuf:"bytes,8,opt,name=schedule,proto3" json:"schedule,omitempty"`                        // of the latest start, if that had a cron expression
+	Pause      *Pause                 `protobuf:"bytes,9,opt,name=pause,proto3" json:"pause,omitempty"`                              // It has ended if its until has passed.
+	PastPauses []*Span                `protobuf:"bytes,10,rep,name=past_pauses,json=pastPauses,proto3" json:"past_pauses,omitempty"` // oldest first: at most 8, of which the first may stand for several
+	Limit      *Limit                 `protobuf:"bytes,11,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Only peers see this field: Recall and backups leave it out, and Remember ignores it. In a stored
+	// memo, it counts only as the first field.
+	Reservation   *StoredReservation `protobuf:"bytes,20,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -150,6 +153,139 @@ func (x *Memo) GetLimit() *Limit {
 	return nil
 }
 
+func (x *Memo) GetReservation() *StoredReservation {
+	if x != nil {
+		return x.Reservation
+	}
+	return nil
+}
+
+// StoredReservation keeps a lock for its owner. A renewal or a release never makes it longer, because a
+// full store refuses a memo that grows.
+type StoredReservation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Owner         []byte                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"` // the first 16 bytes of the SHA-256 of the owner's name
+	Token         uint64                 `protobuf:"fixed64,2,opt,name=token,proto3" json:"token,omitempty"`
+	LengthNs      int64                  `protobuf:"fixed64,3,opt,name=length_ns,json=lengthNs,proto3" json:"length_ns,omitempty"`
+	Nonce         uint64                 `protobuf:"fixed64,4,opt,name=nonce,proto3" json:"nonce,omitempty"`
+	Closed        *bool                  `protobuf:"varint,5,opt,name=closed,proto3,oneof" json:"closed,omitempty"` // always present
+	Client        []byte                 `protobuf:"bytes,6,opt,name=client,proto3" json:"client,omitempty"`        // a hash, like owner
+	Label         string                 `protobuf:"bytes,7,opt,name=label,proto3" json:"label,omitempty"`
+	Peer          string                 `protobuf:"bytes,8,opt,name=peer,proto3" json:"peer,omitempty"`
+	SinceNs       int64                  `protobuf:"fixed64,9,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`        // Unix time
+	RenewedNs     int64                  `protobuf:"fixed64,10,opt,name=renewed_ns,json=renewedNs,proto3" json:"renewed_ns,omitempty"` // Unix time
+	Ended         string                 `protobuf:"bytes,11,opt,name=ended,proto3" json:"ended,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoredReservation) Reset() {
+	*x = StoredReservation{}
+	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoredReservation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoredReservation) ProtoMessage() {}
+
+func (x *StoredReservation) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoredReservation.ProtoReflect.Descriptor instead.
+func (*StoredReservation) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *StoredReservation) GetOwner() []byte {
+	if x != nil {
+		return x.Owner
+	}
+	return nil
+}
+
+func (x *StoredReservation) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *StoredReservation) GetLengthNs() int64 {
+	if x != nil {
+		return x.LengthNs
+	}
+	return 0
+}
+
+func (x *StoredReservation) GetNonce() uint64 {
+	if x != nil {
+		return x.Nonce
+	}
+	return 0
+}
+
+func (x *StoredReservation) GetClosed() bool {
+	if x != nil && x.Closed != nil {
+		return *x.Closed
+	}
+	return false
+}
+
+func (x *StoredReservation) GetClient() []byte {
+	if x != nil {
+		return x.Client
+	}
+	return nil
+}
+
+func (x *StoredReservation) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *StoredReservation) GetPeer() string {
+	if x != nil {
+		return x.Peer
+	}
+	return ""
+}
+
+func (x *StoredReservation) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *StoredReservation) GetRenewedNs() int64 {
+	if x != nil {
+		return x.RenewedNs
+	}
+	return 0
+}
+
+func (x *StoredReservation) GetEnded() string {
+	if x != nil {
+		return x.Ended
+	}
+	return ""
+}
+
 // Pause makes every machine skip the starts of a job.
 type Pause struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -164,7 +300,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	mi := &file_conch_v1_memo_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -176,7 +312,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[1]
+	mi := &file_conch_v1_memo_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -189,7 +325,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{1}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Pause) GetBy() string {
@@ -238,7 +374,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_conch_v1_memo_proto_msgTypes[2]
+	mi := &file_conch_v1_memo_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -250,7 +386,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[2]
+	mi := &file_conch_v1_memo_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -263,7 +399,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{2}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Span) GetSince() *timestamppb.Timestamp {
@@ -293,7 +429,7 @@ type Limit struct {
 
 func (x *Limit) Reset() {
 	*x = Limit{}
-	mi := &file_conch_v1_memo_proto_msgTypes[3]
+	mi := &file_conch_v1_memo_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -305,7 +441,7 @@ func (x *Limit) String() string {
 func (*Limit) ProtoMessage() {}
 
 func (x *Limit) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[3]
+	mi := &file_conch_v1_memo_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -318,7 +454,7 @@ func (x *Limit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limit.ProtoReflect.Descriptor instead.
 func (*Limit) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{3}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Limit) GetAttempts() uint32 {
@@ -365,7 +501,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_conch_v1_memo_proto_msgTypes[4]
+	mi := &file_conch_v1_memo_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -377,7 +513,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[4]
+	mi := &file_conch_v1_memo_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -390,7 +526,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{4}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Count) GetFingerprint() []byte {
@@ -434,7 +570,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_conch_v1_memo_proto_msgTypes[5]
+	mi := &file_conch_v1_memo_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -446,7 +582,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[5]
+	mi := &file_conch_v1_memo_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -459,7 +595,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{5}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Schedule) GetExpression() string {
@@ -506,7 +642,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_conch_v1_memo_proto_msgTypes[6]
+	mi := &file_conch_v1_memo_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -518,7 +654,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[6]
+	mi := &file_conch_v1_memo_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -531,7 +667,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{6}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Run) GetKey() string {
@@ -593,7 +729,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_conch_v1_memo_proto_msgTypes[7]
+	mi := &file_conch_v1_memo_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -605,7 +741,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[7]
+	mi := &file_conch_v1_memo_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -618,7 +754,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{7}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Attempt) GetRun() *Run {
@@ -701,7 +837,7 @@ type Forgotten struct {
 
 func (x *Forgotten) Reset() {
 	*x = Forgotten{}
-	mi := &file_conch_v1_memo_proto_msgTypes[8]
+	mi := &file_conch_v1_memo_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -713,7 +849,7 @@ func (x *Forgotten) String() string {
 func (*Forgotten) ProtoMessage() {}
 
 func (x *Forgotten) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[8]
+	mi := &file_conch_v1_memo_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -726,7 +862,7 @@ func (x *Forgotten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forgotten.ProtoReflect.Descriptor instead.
 func (*Forgotten) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{8}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Forgotten) GetCount() uint64 {
@@ -811,7 +947,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_conch_v1_memo_proto_msgTypes[9]
+	mi := &file_conch_v1_memo_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -823,7 +959,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[9]
+	mi := &file_conch_v1_memo_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -836,7 +972,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{9}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Job) GetName() string {
@@ -1018,7 +1154,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_conch_v1_memo_proto_msgTypes[10]
+	mi := &file_conch_v1_memo_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1030,7 +1166,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[10]
+	mi := &file_conch_v1_memo_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1043,7 +1179,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{10}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *History) GetRuns() []*HistoryEntry {
@@ -1075,7 +1211,7 @@ type HistoryEntry struct {
 
 func (x *HistoryEntry) Reset() {
 	*x = HistoryEntry{}
-	mi := &file_conch_v1_memo_proto_msgTypes[11]
+	mi := &file_conch_v1_memo_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1087,7 +1223,7 @@ func (x *HistoryEntry) String() string {
 func (*HistoryEntry) ProtoMessage() {}
 
 func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[11]
+	mi := &file_conch_v1_memo_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1100,7 +1236,7 @@ func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEntry.ProtoReflect.Descriptor instead.
 func (*HistoryEntry) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{11}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *HistoryEntry) GetRun() *Run {
@@ -1149,7 +1285,7 @@ var File_conch_v1_memo_proto protoreflect.FileDescriptor
 
 const file_conch_v1_memo_proto_rawDesc = "" +
 	"\n" +
-	"\x13conch/v1/memo.proto\x12\bconch.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xac\x03\n" +
+	"\x13conch/v1/memo.proto\x12\bconch.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xeb\x03\n" +
 	"\x04Memo\x12\x12\n" +
 	"\x04note\x18\x01 \x01(\fR\x04note\x12!\n" +
 	"\x04runs\x18\x02 \x03(\v2\r.conch.v1.RunR\x04runs\x12\x1d\n" +
@@ -1164,7 +1300,23 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\vpast_pauses\x18\n" +
 	" \x03(\v2\x0e.conch.v1.SpanR\n" +
 	"pastPauses\x12%\n" +
-	"\x05limit\x18\v \x01(\v2\x0f.conch.v1.LimitR\x05limit\"\xaf\x01\n" +
+	"\x05limit\x18\v \x01(\v2\x0f.conch.v1.LimitR\x05limit\x12=\n" +
+	"\vreservation\x18\x14 \x01(\v2\x1b.conch.v1.StoredReservationR\vreservation\"\xac\x02\n" +
+	"\x11StoredReservation\x12\x14\n" +
+	"\x05owner\x18\x01 \x01(\fR\x05owner\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\x06R\x05token\x12\x1b\n" +
+	"\tlength_ns\x18\x03 \x01(\x10R\blengthNs\x12\x14\n" +
+	"\x05nonce\x18\x04 \x01(\x06R\x05nonce\x12\x1b\n" +
+	"\x06closed\x18\x05 \x01(\bH\x00R\x06closed\x88\x01\x01\x12\x16\n" +
+	"\x06client\x18\x06 \x01(\fR\x06client\x12\x14\n" +
+	"\x05label\x18\a \x01(\tR\x05label\x12\x12\n" +
+	"\x04peer\x18\b \x01(\tR\x04peer\x12\x19\n" +
+	"\bsince_ns\x18\t \x01(\x10R\asinceNs\x12\x1d\n" +
+	"\n" +
+	"renewed_ns\x18\n" +
+	" \x01(\x10R\trenewedNs\x12\x14\n" +
+	"\x05ended\x18\v \x01(\tR\x05endedB\t\n" +
+	"\a_closed\"\xaf\x01\n" +
 	"\x05Pause\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x120\n" +
@@ -1267,63 +1419,65 @@ func file_conch_v1_memo_proto_rawDescGZIP() []byte {
 	return file_conch_v1_memo_proto_rawDescData
 }
 
-var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_conch_v1_memo_proto_goTypes = []any{
 	(*Memo)(nil),                  // 0: conch.v1.Memo
-	(*Pause)(nil),                 // 1: conch.v1.Pause
-	(*Span)(nil),                  // 2: conch.v1.Span
-	(*Limit)(nil),                 // 3: conch.v1.Limit
-	(*Count)(nil),                 // 4: conch.v1.Count
-	(*Schedule)(nil),              // 5: conch.v1.Schedule
-	(*Run)(nil),                   // 6: conch.v1.Run
-	(*Attempt)(nil),               // 7: conch.v1.Attempt
-	(*Forgotten)(nil),             // 8: conch.v1.Forgotten
-	(*Job)(nil),                   // 9: conch.v1.Job
-	(*History)(nil),               // 10: conch.v1.History
-	(*HistoryEntry)(nil),          // 11: conch.v1.HistoryEntry
-	(*timestamppb.Timestamp)(nil), // 12: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 13: google.protobuf.Duration
+	(*StoredReservation)(nil),     // 1: conch.v1.StoredReservation
+	(*Pause)(nil),                 // 2: conch.v1.Pause
+	(*Span)(nil),                  // 3: conch.v1.Span
+	(*Limit)(nil),                 // 4: conch.v1.Limit
+	(*Count)(nil),                 // 5: conch.v1.Count
+	(*Schedule)(nil),              // 6: conch.v1.Schedule
+	(*Run)(nil),                   // 7: conch.v1.Run
+	(*Attempt)(nil),               // 8: conch.v1.Attempt
+	(*Forgotten)(nil),             // 9: conch.v1.Forgotten
+	(*Job)(nil),                   // 10: conch.v1.Job
+	(*History)(nil),               // 11: conch.v1.History
+	(*HistoryEntry)(nil),          // 12: conch.v1.HistoryEntry
+	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 14: google.protobuf.Duration
 }
 var file_conch_v1_memo_proto_depIdxs = []int32{
-	6,  // 0: conch.v1.Memo.runs:type_name -> conch.v1.Run
-	7,  // 1: conch.v1.Memo.begun:type_name -> conch.v1.Attempt
-	7,  // 2: conch.v1.Memo.failed:type_name -> conch.v1.Attempt
-	8,  // 3: conch.v1.Memo.forgotten:type_name -> conch.v1.Forgotten
-	5,  // 4: conch.v1.Memo.schedule:type_name -> conch.v1.Schedule
-	1,  // 5: conch.v1.Memo.pause:type_name -> conch.v1.Pause
-	2,  // 6: conch.v1.Memo.past_pauses:type_name -> conch.v1.Span
-	3,  // 7: conch.v1.Memo.limit:type_name -> conch.v1.Limit
-	12, // 8: conch.v1.Pause.since:type_name -> google.protobuf.Timestamp
-	12, // 9: conch.v1.Pause.until:type_name -> google.protobuf.Timestamp
-	12, // 10: conch.v1.Span.since:type_name -> google.protobuf.Timestamp
-	12, // 11: conch.v1.Span.until:type_name -> google.protobuf.Timestamp
-	4,  // 12: conch.v1.Limit.counts:type_name -> conch.v1.Count
-	13, // 13: conch.v1.Schedule.grace:type_name -> google.protobuf.Duration
-	12, // 14: conch.v1.Schedule.since:type_name -> google.protobuf.Timestamp
-	12, // 15: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
-	13, // 16: conch.v1.Run.took:type_name -> google.protobuf.Duration
-	6,  // 17: conch.v1.Attempt.run:type_name -> conch.v1.Run
-	12, // 18: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
-	12, // 19: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
-	12, // 20: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
-	6,  // 21: conch.v1.Job.success:type_name -> conch.v1.Run
-	7,  // 22: conch.v1.Job.failure:type_name -> conch.v1.Attempt
-	6,  // 23: conch.v1.Job.running:type_name -> conch.v1.Run
-	12, // 24: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
-	13, // 25: conch.v1.Job.grace:type_name -> google.protobuf.Duration
-	12, // 26: conch.v1.Job.next:type_name -> google.protobuf.Timestamp
-	12, // 27: conch.v1.Job.last_missed:type_name -> google.protobuf.Timestamp
-	1,  // 28: conch.v1.Job.pause:type_name -> conch.v1.Pause
-	6,  // 29: conch.v1.Job.unchecked:type_name -> conch.v1.Run
-	6,  // 30: conch.v1.Job.unknown:type_name -> conch.v1.Run
-	11, // 31: conch.v1.History.runs:type_name -> conch.v1.HistoryEntry
-	6,  // 32: conch.v1.HistoryEntry.run:type_name -> conch.v1.Run
-	12, // 33: conch.v1.HistoryEntry.last:type_name -> google.protobuf.Timestamp
-	34, // [34:34] is the sub-list for method output_type
-	34, // [34:34] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	7,  // 0: conch.v1.Memo.runs:type_name -> conch.v1.Run
+	8,  // 1: conch.v1.Memo.begun:type_name -> conch.v1.Attempt
+	8,  // 2: conch.v1.Memo.failed:type_name -> conch.v1.Attempt
+	9,  // 3: conch.v1.Memo.forgotten:type_name -> conch.v1.Forgotten
+	6,  // 4: conch.v1.Memo.schedule:type_name -> conch.v1.Schedule
+	2,  // 5: conch.v1.Memo.pause:type_name -> conch.v1.Pause
+	3,  // 6: conch.v1.Memo.past_pauses:type_name -> conch.v1.Span
+	4,  // 7: conch.v1.Memo.limit:type_name -> conch.v1.Limit
+	1,  // 8: conch.v1.Memo.reservation:type_name -> conch.v1.StoredReservation
+	13, // 9: conch.v1.Pause.since:type_name -> google.protobuf.Timestamp
+	13, // 10: conch.v1.Pause.until:type_name -> google.protobuf.Timestamp
+	13, // 11: conch.v1.Span.since:type_name -> google.protobuf.Timestamp
+	13, // 12: conch.v1.Span.until:type_name -> google.protobuf.Timestamp
+	5,  // 13: conch.v1.Limit.counts:type_name -> conch.v1.Count
+	14, // 14: conch.v1.Schedule.grace:type_name -> google.protobuf.Duration
+	13, // 15: conch.v1.Schedule.since:type_name -> google.protobuf.Timestamp
+	13, // 16: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
+	14, // 17: conch.v1.Run.took:type_name -> google.protobuf.Duration
+	7,  // 18: conch.v1.Attempt.run:type_name -> conch.v1.Run
+	13, // 19: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
+	13, // 20: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
+	13, // 21: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
+	7,  // 22: conch.v1.Job.success:type_name -> conch.v1.Run
+	8,  // 23: conch.v1.Job.failure:type_name -> conch.v1.Attempt
+	7,  // 24: conch.v1.Job.running:type_name -> conch.v1.Run
+	13, // 25: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
+	14, // 26: conch.v1.Job.grace:type_name -> google.protobuf.Duration
+	13, // 27: conch.v1.Job.next:type_name -> google.protobuf.Timestamp
+	13, // 28: conch.v1.Job.last_missed:type_name -> google.protobuf.Timestamp
+	2,  // 29: conch.v1.Job.pause:type_name -> conch.v1.Pause
+	7,  // 30: conch.v1.Job.unchecked:type_name -> conch.v1.Run
+	7,  // 31: conch.v1.Job.unknown:type_name -> conch.v1.Run
+	12, // 32: conch.v1.History.runs:type_name -> conch.v1.HistoryEntry
+	7,  // 33: conch.v1.HistoryEntry.run:type_name -> conch.v1.Run
+	13, // 34: conch.v1.HistoryEntry.last:type_name -> google.protobuf.Timestamp
+	35, // [35:35] is the sub-list for method output_type
+	35, // [35:35] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_memo_proto_init() }
@@ -1331,13 +1485,14 @@ func file_conch_v1_memo_proto_init() {
 	if File_conch_v1_memo_proto != nil {
 		return
 	}
+	file_conch_v1_memo_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_memo_proto_rawDesc), len(file_conch_v1_memo_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

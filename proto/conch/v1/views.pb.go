@@ -480,17 +480,20 @@ func (x *Lock) GetSharers() []*Holder {
 }
 
 type Holder struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
-	Token         uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
-	Label         string                 `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
-	Trace         string                 `protobuf:"bytes,4,opt,name=trace,proto3" json:"trace,omitempty"` // its span, as in a traceparent header
-	Since         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
-	Deadline      *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=deadline,proto3" json:"deadline,omitempty"` // when its lease ends, unless it is renewed; absent without one
-	Ended         string                 `protobuf:"bytes,7,opt,name=ended,proto3" json:"ended,omitempty"`       // why it was told that its hold has ended, if it was
-	Silent        bool                   `protobuf:"varint,8,opt,name=silent,proto3" json:"silent,omitempty"`    // its peer does not answer any more: this is what it said last
-	Share         string                 `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`       // how much of the lock: 1/3 for one of three places, 1 for a reader, empty for all of it
-	Leads         bool                   `protobuf:"varint,10,opt,name=leads,proto3" json:"leads,omitempty"`     // it holds the lock as a leader
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Peer     string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
+	Token    uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
+	Label    string                 `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
+	Trace    string                 `protobuf:"bytes,4,opt,name=trace,proto3" json:"trace,omitempty"` // its span, as in a traceparent header
+	Since    *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
+	Deadline *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=deadline,proto3" json:"deadline,omitempty"` // when its lease ends, unless it is renewed; absent without one
+	Ended    string                 `protobuf:"bytes,7,opt,name=ended,proto3" json:"ended,omitempty"`       // why it was told that its hold has ended, if it was
+	Silent   bool                   `protobuf:"varint,8,opt,name=silent,proto3" json:"silent,omitempty"`    // its peer does not answer any more: this is what it said last
+	Share    string                 `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`       // how much of the lock: 1/3 for one of three places, 1 for a reader, empty for all of it
+	Leads    bool                   `protobuf:"varint,10,opt,name=leads,proto3" json:"leads,omitempty"`     // it holds the lock as a leader
+	// Set if the lock is reserved. With the same token, the holder is the reservation itself, and otherwise
+	// a step under it.
+	Reservation   *Reservation `protobuf:"bytes,11,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -595,6 +598,98 @@ func (x *Holder) GetLeads() bool {
 	return false
 }
 
+func (x *Holder) GetReservation() *Reservation {
+	if x != nil {
+		return x.Reservation
+	}
+	return nil
+}
+
+// Reservation is a long lease or a detached lock.
+type Reservation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Token         uint64                 `protobuf:"varint,1,opt,name=token,proto3" json:"token,omitempty"`
+	Label         string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"`
+	Renewed       *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=renewed,proto3" json:"renewed,omitempty"`
+	Until         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=until,proto3" json:"until,omitempty"` // when the voters free the lock, unless the reservation is renewed
+	Ended         string                 `protobuf:"bytes,6,opt,name=ended,proto3" json:"ended,omitempty"` // why it can no longer be renewed, if so
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Reservation) Reset() {
+	*x = Reservation{}
+	mi := &file_conch_v1_views_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Reservation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Reservation) ProtoMessage() {}
+
+func (x *Reservation) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_views_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Reservation.ProtoReflect.Descriptor instead.
+func (*Reservation) Descriptor() ([]byte, []int) {
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Reservation) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *Reservation) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *Reservation) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *Reservation) GetRenewed() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Renewed
+	}
+	return nil
+}
+
+func (x *Reservation) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
+func (x *Reservation) GetEnded() string {
+	if x != nil {
+		return x.Ended
+	}
+	return ""
+}
+
 type Waiter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
@@ -610,7 +705,7 @@ type Waiter struct {
 
 func (x *Waiter) Reset() {
 	*x = Waiter{}
-	mi := &file_conch_v1_views_proto_msgTypes[8]
+	mi := &file_conch_v1_views_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +717,7 @@ func (x *Waiter) String() string {
 func (*Waiter) ProtoMessage() {}
 
 func (x *Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[8]
+	mi := &file_conch_v1_views_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +730,7 @@ func (x *Waiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiter.ProtoReflect.Descriptor instead.
 func (*Waiter) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{8}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Waiter) GetPeer() string {
@@ -697,7 +792,7 @@ type Lent struct {
 
 func (x *Lent) Reset() {
 	*x = Lent{}
-	mi := &file_conch_v1_views_proto_msgTypes[9]
+	mi := &file_conch_v1_views_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -709,7 +804,7 @@ func (x *Lent) String() string {
 func (*Lent) ProtoMessage() {}
 
 func (x *Lent) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[9]
+	mi := &file_conch_v1_views_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -722,7 +817,7 @@ func (x *Lent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lent.ProtoReflect.Descriptor instead.
 func (*Lent) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{9}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Lent) GetPeer() string {
@@ -750,7 +845,7 @@ type Silent struct {
 
 func (x *Silent) Reset() {
 	*x = Silent{}
-	mi := &file_conch_v1_views_proto_msgTypes[10]
+	mi := &file_conch_v1_views_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -762,7 +857,7 @@ func (x *Silent) String() string {
 func (*Silent) ProtoMessage() {}
 
 func (x *Silent) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[10]
+	mi := &file_conch_v1_views_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -775,7 +870,7 @@ func (x *Silent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Silent.ProtoReflect.Descriptor instead.
 func (*Silent) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{10}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Silent) GetPeer() string {
@@ -810,7 +905,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_conch_v1_views_proto_msgTypes[11]
+	mi := &file_conch_v1_views_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -822,7 +917,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[11]
+	mi := &file_conch_v1_views_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -835,7 +930,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{11}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AskRequest) GetLock() string {
@@ -868,7 +963,7 @@ type AskResponse struct {
 
 func (x *AskResponse) Reset() {
 	*x = AskResponse{}
-	mi := &file_conch_v1_views_proto_msgTypes[12]
+	mi := &file_conch_v1_views_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -880,7 +975,7 @@ func (x *AskResponse) String() string {
 func (*AskResponse) ProtoMessage() {}
 
 func (x *AskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[12]
+	mi := &file_conch_v1_views_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -893,7 +988,7 @@ func (x *AskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskResponse.ProtoReflect.Descriptor instead.
 func (*AskResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{12}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AskResponse) GetHolder() *Holder {
@@ -904,18 +999,21 @@ func (x *AskResponse) GetHolder() *Holder {
 }
 
 type EndRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
-	Token         uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"` // of the hold that is meant; whichever there is, if absent
-	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // needed, and kept in the audit log
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Lock   string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
+	Token  uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"` // of the hold that is meant; whichever there is, if absent
+	By     string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	Reason string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // needed, and kept in the audit log
+	// Remove a reservation at once, instead of letting its time run out. The caller vouches that the
+	// owner's work has stopped.
+	Now           bool `protobuf:"varint,5,opt,name=now,proto3" json:"now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EndRequest) Reset() {
 	*x = EndRequest{}
-	mi := &file_conch_v1_views_proto_msgTypes[13]
+	mi := &file_conch_v1_views_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -927,7 +1025,7 @@ func (x *EndRequest) String() string {
 func (*EndRequest) ProtoMessage() {}
 
 func (x *EndRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[13]
+	mi := &file_conch_v1_views_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -940,7 +1038,7 @@ func (x *EndRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRequest.ProtoReflect.Descriptor instead.
 func (*EndRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{13}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *EndRequest) GetLock() string {
@@ -971,6 +1069,13 @@ func (x *EndRequest) GetReason() string {
 	return ""
 }
 
+func (x *EndRequest) GetNow() bool {
+	if x != nil {
+		return x.Now
+	}
+	return false
+}
+
 type EndResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Holder        *Holder                `protobuf:"bytes,1,opt,name=holder,proto3" json:"holder,omitempty"` // who was told
@@ -981,7 +1086,7 @@ type EndResponse struct {
 
 func (x *EndResponse) Reset() {
 	*x = EndResponse{}
-	mi := &file_conch_v1_views_proto_msgTypes[14]
+	mi := &file_conch_v1_views_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -993,7 +1098,7 @@ func (x *EndResponse) String() string {
 func (*EndResponse) ProtoMessage() {}
 
 func (x *EndResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[14]
+	mi := &file_conch_v1_views_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1006,7 +1111,7 @@ func (x *EndResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndResponse.ProtoReflect.Descriptor instead.
 func (*EndResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{14}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *EndResponse) GetHolder() *Holder {
@@ -1061,7 +1166,7 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"\x04more\x18\x04 \x01(\rR\x04more\x12\"\n" +
 	"\x04lent\x18\x05 \x01(\v2\x0e.conch.v1.LentR\x04lent\x12\"\n" +
 	"\x04memo\x18\x06 \x01(\v2\x0e.conch.v1.MemoR\x04memo\x12*\n" +
-	"\asharers\x18\a \x03(\v2\x10.conch.v1.HolderR\asharers\"\xa2\x02\n" +
+	"\asharers\x18\a \x03(\v2\x10.conch.v1.HolderR\asharers\"\xdb\x02\n" +
 	"\x06Holder\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x14\n" +
@@ -1073,7 +1178,15 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"\x06silent\x18\b \x01(\bR\x06silent\x12\x14\n" +
 	"\x05share\x18\t \x01(\tR\x05share\x12\x14\n" +
 	"\x05leads\x18\n" +
-	" \x01(\bR\x05leads\"\xc3\x01\n" +
+	" \x01(\bR\x05leads\x127\n" +
+	"\vreservation\x18\v \x01(\v2\x15.conch.v1.ReservationR\vreservation\"\xe9\x01\n" +
+	"\vReservation\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x14\n" +
+	"\x05label\x18\x02 \x01(\tR\x05label\x120\n" +
+	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x124\n" +
+	"\arenewed\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\arenewed\x120\n" +
+	"\x05until\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x14\n" +
+	"\x05ended\x18\x06 \x01(\tR\x05ended\"\xc3\x01\n" +
 	"\x06Waiter\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -1095,13 +1208,14 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"7\n" +
 	"\vAskResponse\x12(\n" +
-	"\x06holder\x18\x01 \x01(\v2\x10.conch.v1.HolderR\x06holder\"^\n" +
+	"\x06holder\x18\x01 \x01(\v2\x10.conch.v1.HolderR\x06holder\"p\n" +
 	"\n" +
 	"EndRequest\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"f\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x10\n" +
+	"\x03now\x18\x05 \x01(\bR\x03now\"f\n" +
 	"\vEndResponse\x12(\n" +
 	"\x06holder\x18\x01 \x01(\v2\x10.conch.v1.HolderR\x06holder\x12-\n" +
 	"\x04wait\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04wait2\xf4\x01\n" +
@@ -1123,7 +1237,7 @@ func file_conch_v1_views_proto_rawDescGZIP() []byte {
 	return file_conch_v1_views_proto_rawDescData
 }
 
-var file_conch_v1_views_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_conch_v1_views_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_conch_v1_views_proto_goTypes = []any{
 	(*GetViewRequest)(nil),        // 0: conch.v1.GetViewRequest
 	(*GetViewResponse)(nil),       // 1: conch.v1.GetViewResponse
@@ -1133,50 +1247,55 @@ var file_conch_v1_views_proto_goTypes = []any{
 	(*Warning)(nil),               // 5: conch.v1.Warning
 	(*Lock)(nil),                  // 6: conch.v1.Lock
 	(*Holder)(nil),                // 7: conch.v1.Holder
-	(*Waiter)(nil),                // 8: conch.v1.Waiter
-	(*Lent)(nil),                  // 9: conch.v1.Lent
-	(*Silent)(nil),                // 10: conch.v1.Silent
-	(*AskRequest)(nil),            // 11: conch.v1.AskRequest
-	(*AskResponse)(nil),           // 12: conch.v1.AskResponse
-	(*EndRequest)(nil),            // 13: conch.v1.EndRequest
-	(*EndResponse)(nil),           // 14: conch.v1.EndResponse
-	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
-	(*Memo)(nil),                  // 16: conch.v1.Memo
-	(*durationpb.Duration)(nil),   // 17: google.protobuf.Duration
+	(*Reservation)(nil),           // 8: conch.v1.Reservation
+	(*Waiter)(nil),                // 9: conch.v1.Waiter
+	(*Lent)(nil),                  // 10: conch.v1.Lent
+	(*Silent)(nil),                // 11: conch.v1.Silent
+	(*AskRequest)(nil),            // 12: conch.v1.AskRequest
+	(*AskResponse)(nil),           // 13: conch.v1.AskResponse
+	(*EndRequest)(nil),            // 14: conch.v1.EndRequest
+	(*EndResponse)(nil),           // 15: conch.v1.EndResponse
+	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
+	(*Memo)(nil),                  // 17: conch.v1.Memo
+	(*durationpb.Duration)(nil),   // 18: google.protobuf.Duration
 }
 var file_conch_v1_views_proto_depIdxs = []int32{
 	4,  // 0: conch.v1.GetViewResponse.view:type_name -> conch.v1.View
 	4,  // 1: conch.v1.WatchViewResponse.view:type_name -> conch.v1.View
-	15, // 2: conch.v1.View.at:type_name -> google.protobuf.Timestamp
+	16, // 2: conch.v1.View.at:type_name -> google.protobuf.Timestamp
 	6,  // 3: conch.v1.View.locks:type_name -> conch.v1.Lock
-	10, // 4: conch.v1.View.silent:type_name -> conch.v1.Silent
+	11, // 4: conch.v1.View.silent:type_name -> conch.v1.Silent
 	5,  // 5: conch.v1.View.warnings:type_name -> conch.v1.Warning
 	7,  // 6: conch.v1.Lock.holder:type_name -> conch.v1.Holder
-	8,  // 7: conch.v1.Lock.waiters:type_name -> conch.v1.Waiter
-	9,  // 8: conch.v1.Lock.lent:type_name -> conch.v1.Lent
-	16, // 9: conch.v1.Lock.memo:type_name -> conch.v1.Memo
+	9,  // 7: conch.v1.Lock.waiters:type_name -> conch.v1.Waiter
+	10, // 8: conch.v1.Lock.lent:type_name -> conch.v1.Lent
+	17, // 9: conch.v1.Lock.memo:type_name -> conch.v1.Memo
 	7,  // 10: conch.v1.Lock.sharers:type_name -> conch.v1.Holder
-	15, // 11: conch.v1.Holder.since:type_name -> google.protobuf.Timestamp
-	15, // 12: conch.v1.Holder.deadline:type_name -> google.protobuf.Timestamp
-	15, // 13: conch.v1.Waiter.since:type_name -> google.protobuf.Timestamp
-	15, // 14: conch.v1.Lent.until:type_name -> google.protobuf.Timestamp
-	15, // 15: conch.v1.Silent.since:type_name -> google.protobuf.Timestamp
-	7,  // 16: conch.v1.AskResponse.holder:type_name -> conch.v1.Holder
-	7,  // 17: conch.v1.EndResponse.holder:type_name -> conch.v1.Holder
-	17, // 18: conch.v1.EndResponse.wait:type_name -> google.protobuf.Duration
-	0,  // 19: conch.v1.Views.Get:input_type -> conch.v1.GetViewRequest
-	2,  // 20: conch.v1.Views.Watch:input_type -> conch.v1.WatchViewRequest
-	11, // 21: conch.v1.Views.Ask:input_type -> conch.v1.AskRequest
-	13, // 22: conch.v1.Views.End:input_type -> conch.v1.EndRequest
-	1,  // 23: conch.v1.Views.Get:output_type -> conch.v1.GetViewResponse
-	3,  // 24: conch.v1.Views.Watch:output_type -> conch.v1.WatchViewResponse
-	12, // 25: conch.v1.Views.Ask:output_type -> conch.v1.AskResponse
-	14, // 26: conch.v1.Views.End:output_type -> conch.v1.EndResponse
-	23, // [23:27] is the sub-list for method output_type
-	19, // [19:23] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	16, // 11: conch.v1.Holder.since:type_name -> google.protobuf.Timestamp
+	16, // 12: conch.v1.Holder.deadline:type_name -> google.protobuf.Timestamp
+	8,  // 13: conch.v1.Holder.reservation:type_name -> conch.v1.Reservation
+	16, // 14: conch.v1.Reservation.since:type_name -> google.protobuf.Timestamp
+	16, // 15: conch.v1.Reservation.renewed:type_name -> google.protobuf.Timestamp
+	16, // 16: conch.v1.Reservation.until:type_name -> google.protobuf.Timestamp
+	16, // 17: conch.v1.Waiter.since:type_name -> google.protobuf.Timestamp
+	16, // 18: conch.v1.Lent.until:type_name -> google.protobuf.Timestamp
+	16, // 19: conch.v1.Silent.since:type_name -> google.protobuf.Timestamp
+	7,  // 20: conch.v1.AskResponse.holder:type_name -> conch.v1.Holder
+	7,  // 21: conch.v1.EndResponse.holder:type_name -> conch.v1.Holder
+	18, // 22: conch.v1.EndResponse.wait:type_name -> google.protobuf.Duration
+	0,  // 23: conch.v1.Views.Get:input_type -> conch.v1.GetViewRequest
+	2,  // 24: conch.v1.Views.Watch:input_type -> conch.v1.WatchViewRequest
+	12, // 25: conch.v1.Views.Ask:input_type -> conch.v1.AskRequest
+	14, // 26: conch.v1.Views.End:input_type -> conch.v1.EndRequest
+	1,  // 27: conch.v1.Views.Get:output_type -> conch.v1.GetViewResponse
+	3,  // 28: conch.v1.Views.Watch:output_type -> conch.v1.WatchViewResponse
+	13, // 29: conch.v1.Views.Ask:output_type -> conch.v1.AskResponse
+	15, // 30: conch.v1.Views.End:output_type -> conch.v1.EndResponse
+	27, // [27:31] is the sub-list for method output_type
+	23, // [23:27] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_views_proto_init() }
@@ -1191,7 +1310,7 @@ func file_conch_v1_views_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_views_proto_rawDesc), len(file_conch_v1_views_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -106,7 +106,7 @@ func (h *Holder) enterAdmitted(from int, m *msg.Admit, number algo.Token, deadli
 		*s.memo = m.Memo.Memo
 	}
 	h.voter.Entered(m.Term, number, false)
-	h.site.Emit(algo.Output{Kind: algo.Enter, Token: number, Lowest: m.Lowest, Deadline: deadline, Why: whyAdmitted})
+	h.site.Emit(algo.Output{Kind: algo.Enter, Token: number, Lowest: m.Lowest, Deadline: deadline, Memo: unlessEmpty(*s.memo), Why: whyAdmitted})
 }
 
 // admissible returns how many callers may enter by ADMIT. A caller that has come after the request was

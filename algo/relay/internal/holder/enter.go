@@ -82,7 +82,15 @@ func (o *owner) enter(share algo.Share, why algo.Reason) {
 		o.beginStay(o.number, share)
 		lowest = o.room.Sharers[0].Number // A resource must still accept the sharers that are inside.
 	}
-	o.site.Emit(algo.Output{Kind: algo.Enter, Token: o.number, Lowest: lowest, Deadline: o.deadline, Why: why})
+	o.site.Emit(algo.Output{Kind: algo.Enter, Token: o.number, Lowest: lowest, Deadline: o.deadline, Memo: unlessEmpty(o.memo.value), Unknown: o.memo.state == unknown, Why: why})
+}
+
+// unlessEmpty returns the memo for an Enter. Most locks have none, and need no copy.
+func unlessEmpty(m algo.Memo) *algo.Memo {
+	if m.Text == "" {
+		return nil
+	}
+	return new(m)
 }
 
 // beginStay begins a stay in the present term (rule 28).

@@ -764,7 +764,7 @@ type Policy struct {
 	Ca             []byte                 `protobuf:"bytes,1,opt,name=ca,proto3" json:"ca,omitempty"`
 	Invitations    []*PolicyInvitation    `protobuf:"bytes,2,rep,name=invitations,proto3" json:"invitations,omitempty"`
 	Clients        []*PolicyClient        `protobuf:"bytes,3,rep,name=clients,proto3" json:"clients,omitempty"`
-	WantVoters     uint32                 `protobuf:"varint,4,opt,name=want_voters,json=wantVoters,proto3" json:"want_voters,omitempty"`
+	WantVoters     uint32                 `protobuf:"varint,4,opt,name=want_voters,json=wantVoters,proto3" json:"want_voters,omitempty"`               // plus 256 once the cluster allows reservations, which earlier releases refuse
 	ReplaceAfterNs int64                  `protobuf:"varint,5,opt,name=replace_after_ns,json=replaceAfterNs,proto3" json:"replace_after_ns,omitempty"` // 0 for never
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1196,6 +1196,7 @@ type MembershipPresence struct {
 	Site          string                 `protobuf:"bytes,2,opt,name=site,proto3" json:"site,omitempty"`
 	Leaving       bool                   `protobuf:"varint,3,opt,name=leaving,proto3" json:"leaving,omitempty"` // It is about to stop.
 	Rules         uint64                 `protobuf:"varint,4,opt,name=rules,proto3" json:"rules,omitempty"`     // the digest of its access rules: 1 if it has none, and 0 if it serves no clients
+	Ungated       []string               `protobuf:"bytes,5,rep,name=ungated,proto3" json:"ungated,omitempty"`  // those in reaches that speak a version below 8, sorted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1256,6 +1257,13 @@ func (x *MembershipPresence) GetRules() uint64 {
 		return x.Rules
 	}
 	return 0
+}
+
+func (x *MembershipPresence) GetUngated() []string {
+	if x != nil {
+		return x.Ungated
+	}
+	return nil
 }
 
 type MembershipPrepare struct {
@@ -6615,12 +6623,13 @@ const file_peers_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x18\n" +
 	"\amanaged\x18\x03 \x01(\bR\amanaged\x12\x18\n" +
 	"\asettled\x18\x04 \x01(\bR\asettled\x12\x1c\n" +
-	"\tundecided\x18\x05 \x01(\bR\tundecided\"r\n" +
+	"\tundecided\x18\x05 \x01(\bR\tundecided\"\x8c\x01\n" +
 	"\x12MembershipPresence\x12\x18\n" +
 	"\areaches\x18\x01 \x03(\tR\areaches\x12\x12\n" +
 	"\x04site\x18\x02 \x01(\tR\x04site\x12\x18\n" +
 	"\aleaving\x18\x03 \x01(\bR\aleaving\x12\x14\n" +
-	"\x05rules\x18\x04 \x01(\x04R\x05rules\"\\\n" +
+	"\x05rules\x18\x04 \x01(\x04R\x05rules\x12\x18\n" +
+	"\aungated\x18\x05 \x03(\tR\aungated\"\\\n" +
 	"\x11MembershipPrepare\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12-\n" +
 	"\x06ballot\x18\x02 \x01(\v2\x15.conch.peers.v1.StampR\x06ballot\"\xde\x01\n" +

@@ -497,6 +497,211 @@ func (*RaiseResponse) Descriptor() ([]byte, []int) {
 	return file_records_proto_rawDescGZIP(), []int{5}
 }
 
+type ReserveRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Party *Party                 `protobuf:"bytes,1,opt,name=party,proto3" json:"party,omitempty"`
+	Lock  string                 `protobuf:"bytes,2,opt,name=lock,proto3" json:"lock,omitempty"`
+	Hold  uint64                 `protobuf:"varint,3,opt,name=hold,proto3" json:"hold,omitempty"` // its token
+	// The other fields are those of reservation.Change.
+	Action        uint32 `protobuf:"varint,4,opt,name=action,proto3" json:"action,omitempty"`
+	Owner         string `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
+	Token         uint64 `protobuf:"varint,6,opt,name=token,proto3" json:"token,omitempty"`
+	LengthNs      int64  `protobuf:"varint,7,opt,name=length_ns,json=lengthNs,proto3" json:"length_ns,omitempty"`
+	Ended         string `protobuf:"bytes,8,opt,name=ended,proto3" json:"ended,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReserveRequest) Reset() {
+	*x = ReserveRequest{}
+	mi := &file_records_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReserveRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReserveRequest) ProtoMessage() {}
+
+func (x *ReserveRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_records_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReserveRequest.ProtoReflect.Descriptor instead.
+func (*ReserveRequest) Descriptor() ([]byte, []int) {
+	return file_records_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ReserveRequest) GetParty() *Party {
+	if x != nil {
+		return x.Party
+	}
+	return nil
+}
+
+func (x *ReserveRequest) GetLock() string {
+	if x != nil {
+		return x.Lock
+	}
+	return ""
+}
+
+func (x *ReserveRequest) GetHold() uint64 {
+	if x != nil {
+		return x.Hold
+	}
+	return 0
+}
+
+func (x *ReserveRequest) GetAction() uint32 {
+	if x != nil {
+		return x.Action
+	}
+	return 0
+}
+
+func (x *ReserveRequest) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *ReserveRequest) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *ReserveRequest) GetLengthNs() int64 {
+	if x != nil {
+		return x.LengthNs
+	}
+	return 0
+}
+
+func (x *ReserveRequest) GetEnded() string {
+	if x != nil {
+		return x.Ended
+	}
+	return ""
+}
+
+type ReservationsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Party         *Party                 `protobuf:"bytes,1,opt,name=party,proto3" json:"party,omitempty"`
+	Client        string                 `protobuf:"bytes,2,opt,name=client,proto3" json:"client,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReservationsRequest) Reset() {
+	*x = ReservationsRequest{}
+	mi := &file_records_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReservationsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReservationsRequest) ProtoMessage() {}
+
+func (x *ReservationsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_records_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReservationsRequest.ProtoReflect.Descriptor instead.
+func (*ReservationsRequest) Descriptor() ([]byte, []int) {
+	return file_records_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ReservationsRequest) GetParty() *Party {
+	if x != nil {
+		return x.Party
+	}
+	return nil
+}
+
+func (x *ReservationsRequest) GetClient() string {
+	if x != nil {
+		return x.Client
+	}
+	return ""
+}
+
+type ReservationsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Own           uint32                 `protobuf:"varint,1,opt,name=own,proto3" json:"own,omitempty"` // of that client
+	Total         uint32                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReservationsResponse) Reset() {
+	*x = ReservationsResponse{}
+	mi := &file_records_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReservationsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReservationsResponse) ProtoMessage() {}
+
+func (x *ReservationsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_records_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReservationsResponse.ProtoReflect.Descriptor instead.
+func (*ReservationsResponse) Descriptor() ([]byte, []int) {
+	return file_records_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ReservationsResponse) GetOwn() uint32 {
+	if x != nil {
+		return x.Own
+	}
+	return 0
+}
+
+func (x *ReservationsResponse) GetTotal() uint32 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
 type ListResponse_Memo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
@@ -508,7 +713,7 @@ type ListResponse_Memo struct {
 
 func (x *ListResponse_Memo) Reset() {
 	*x = ListResponse_Memo{}
-	mi := &file_records_proto_msgTypes[6]
+	mi := &file_records_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -520,7 +725,7 @@ func (x *ListResponse_Memo) String() string {
 func (*ListResponse_Memo) ProtoMessage() {}
 
 func (x *ListResponse_Memo) ProtoReflect() protoreflect.Message {
-	mi := &file_records_proto_msgTypes[6]
+	mi := &file_records_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -604,11 +809,28 @@ const file_records_proto_rawDesc = "" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x14\n" +
 	"\x05ahead\x18\x03 \x01(\bR\x05ahead\"\x0f\n" +
-	"\rRaiseResponse2\xd5\x01\n" +
+	"\rRaiseResponse\"\xdc\x01\n" +
+	"\x0eReserveRequest\x12+\n" +
+	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x12\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x12\n" +
+	"\x04hold\x18\x03 \x01(\x04R\x04hold\x12\x16\n" +
+	"\x06action\x18\x04 \x01(\rR\x06action\x12\x14\n" +
+	"\x05owner\x18\x05 \x01(\tR\x05owner\x12\x14\n" +
+	"\x05token\x18\x06 \x01(\x04R\x05token\x12\x1b\n" +
+	"\tlength_ns\x18\a \x01(\x03R\blengthNs\x12\x14\n" +
+	"\x05ended\x18\b \x01(\tR\x05ended\"Z\n" +
+	"\x13ReservationsRequest\x12+\n" +
+	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x16\n" +
+	"\x06client\x18\x02 \x01(\tR\x06client\">\n" +
+	"\x14ReservationsResponse\x12\x10\n" +
+	"\x03own\x18\x01 \x01(\rR\x03own\x12\x14\n" +
+	"\x05total\x18\x02 \x01(\rR\x05total2\xf9\x02\n" +
 	"\aRecords\x12A\n" +
 	"\x04List\x12\x1b.conch.peers.v1.ListRequest\x1a\x1c.conch.peers.v1.ListResponse\x12A\n" +
 	"\x04Edit\x12\x1b.conch.peers.v1.EditRequest\x1a\x1c.conch.peers.v1.EditResponse\x12D\n" +
-	"\x05Raise\x12\x1c.conch.peers.v1.RaiseRequest\x1a\x1d.conch.peers.v1.RaiseResponseB9Z7github.com/conchlock/conch/internal/peer/transport/wireb\x06proto3"
+	"\x05Raise\x12\x1c.conch.peers.v1.RaiseRequest\x1a\x1d.conch.peers.v1.RaiseResponse\x12G\n" +
+	"\aReserve\x12\x1e.conch.peers.v1.ReserveRequest\x1a\x1c.conch.peers.v1.EditResponse\x12Y\n" +
+	"\fReservations\x12#.conch.peers.v1.ReservationsRequest\x1a$.conch.peers.v1.ReservationsResponseB9Z7github.com/conchlock/conch/internal/peer/transport/wireb\x06proto3"
 
 var (
 	file_records_proto_rawDescOnce sync.Once
@@ -623,35 +845,44 @@ func file_records_proto_rawDescGZIP() []byte {
 }
 
 var file_records_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_records_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_records_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_records_proto_goTypes = []any{
-	(EditRequest_Kind)(0),     // 0: conch.peers.v1.EditRequest.Kind
-	(*ListRequest)(nil),       // 1: conch.peers.v1.ListRequest
-	(*ListResponse)(nil),      // 2: conch.peers.v1.ListResponse
-	(*EditRequest)(nil),       // 3: conch.peers.v1.EditRequest
-	(*EditResponse)(nil),      // 4: conch.peers.v1.EditResponse
-	(*RaiseRequest)(nil),      // 5: conch.peers.v1.RaiseRequest
-	(*RaiseResponse)(nil),     // 6: conch.peers.v1.RaiseResponse
-	(*ListResponse_Memo)(nil), // 7: conch.peers.v1.ListResponse.Memo
-	(*Party)(nil),             // 8: conch.peers.v1.Party
+	(EditRequest_Kind)(0),        // 0: conch.peers.v1.EditRequest.Kind
+	(*ListRequest)(nil),          // 1: conch.peers.v1.ListRequest
+	(*ListResponse)(nil),         // 2: conch.peers.v1.ListResponse
+	(*EditRequest)(nil),          // 3: conch.peers.v1.EditRequest
+	(*EditResponse)(nil),         // 4: conch.peers.v1.EditResponse
+	(*RaiseRequest)(nil),         // 5: conch.peers.v1.RaiseRequest
+	(*RaiseResponse)(nil),        // 6: conch.peers.v1.RaiseResponse
+	(*ReserveRequest)(nil),       // 7: conch.peers.v1.ReserveRequest
+	(*ReservationsRequest)(nil),  // 8: conch.peers.v1.ReservationsRequest
+	(*ReservationsResponse)(nil), // 9: conch.peers.v1.ReservationsResponse
+	(*ListResponse_Memo)(nil),    // 10: conch.peers.v1.ListResponse.Memo
+	(*Party)(nil),                // 11: conch.peers.v1.Party
 }
 var file_records_proto_depIdxs = []int32{
-	8, // 0: conch.peers.v1.ListRequest.party:type_name -> conch.peers.v1.Party
-	7, // 1: conch.peers.v1.ListResponse.memos:type_name -> conch.peers.v1.ListResponse.Memo
-	8, // 2: conch.peers.v1.EditRequest.party:type_name -> conch.peers.v1.Party
-	0, // 3: conch.peers.v1.EditRequest.kind:type_name -> conch.peers.v1.EditRequest.Kind
-	8, // 4: conch.peers.v1.RaiseRequest.party:type_name -> conch.peers.v1.Party
-	1, // 5: conch.peers.v1.Records.List:input_type -> conch.peers.v1.ListRequest
-	3, // 6: conch.peers.v1.Records.Edit:input_type -> conch.peers.v1.EditRequest
-	5, // 7: conch.peers.v1.Records.Raise:input_type -> conch.peers.v1.RaiseRequest
-	2, // 8: conch.peers.v1.Records.List:output_type -> conch.peers.v1.ListResponse
-	4, // 9: conch.peers.v1.Records.Edit:output_type -> conch.peers.v1.EditResponse
-	6, // 10: conch.peers.v1.Records.Raise:output_type -> conch.peers.v1.RaiseResponse
-	8, // [8:11] is the sub-list for method output_type
-	5, // [5:8] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	11, // 0: conch.peers.v1.ListRequest.party:type_name -> conch.peers.v1.Party
+	10, // 1: conch.peers.v1.ListResponse.memos:type_name -> conch.peers.v1.ListResponse.Memo
+	11, // 2: conch.peers.v1.EditRequest.party:type_name -> conch.peers.v1.Party
+	0,  // 3: conch.peers.v1.EditRequest.kind:type_name -> conch.peers.v1.EditRequest.Kind
+	11, // 4: conch.peers.v1.RaiseRequest.party:type_name -> conch.peers.v1.Party
+	11, // 5: conch.peers.v1.ReserveRequest.party:type_name -> conch.peers.v1.Party
+	11, // 6: conch.peers.v1.ReservationsRequest.party:type_name -> conch.peers.v1.Party
+	1,  // 7: conch.peers.v1.Records.List:input_type -> conch.peers.v1.ListRequest
+	3,  // 8: conch.peers.v1.Records.Edit:input_type -> conch.peers.v1.EditRequest
+	5,  // 9: conch.peers.v1.Records.Raise:input_type -> conch.peers.v1.RaiseRequest
+	7,  // 10: conch.peers.v1.Records.Reserve:input_type -> conch.peers.v1.ReserveRequest
+	8,  // 11: conch.peers.v1.Records.Reservations:input_type -> conch.peers.v1.ReservationsRequest
+	2,  // 12: conch.peers.v1.Records.List:output_type -> conch.peers.v1.ListResponse
+	4,  // 13: conch.peers.v1.Records.Edit:output_type -> conch.peers.v1.EditResponse
+	6,  // 14: conch.peers.v1.Records.Raise:output_type -> conch.peers.v1.RaiseResponse
+	4,  // 15: conch.peers.v1.Records.Reserve:output_type -> conch.peers.v1.EditResponse
+	9,  // 16: conch.peers.v1.Records.Reservations:output_type -> conch.peers.v1.ReservationsResponse
+	12, // [12:17] is the sub-list for method output_type
+	7,  // [7:12] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_records_proto_init() }
@@ -666,7 +897,7 @@ func file_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_records_proto_rawDesc), len(file_records_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   7,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

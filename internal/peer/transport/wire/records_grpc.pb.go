@@ -21,9 +21,11 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Records_List_FullMethodName  = "/conch.peers.v1.Records/List"
-	Records_Edit_FullMethodName  = "/conch.peers.v1.Records/Edit"
-	Records_Raise_FullMethodName = "/conch.peers.v1.Records/Raise"
+	Records_List_FullMethodName         = "/conch.peers.v1.Records/List"
+	Records_Edit_FullMethodName         = "/conch.peers.v1.Records/Edit"
+	Records_Raise_FullMethodName        = "/conch.peers.v1.Records/Raise"
+	Records_Reserve_FullMethodName      = "/conch.peers.v1.Records/Reserve"
+	Records_Reservations_FullMethodName = "/conch.peers.v1.Records/Reservations"
 )
 
 // RecordsClient is the client API for Records service.
@@ -36,6 +38,10 @@ type RecordsClient interface {
 	Edit(ctx context.Context, in *EditRequest, opts ...grpc.CallOption) (*EditResponse, error)
 	// Raise makes the callee's later tokens higher than a given one.
 	Raise(ctx context.Context, in *RaiseRequest, opts ...grpc.CallOption) (*RaiseResponse, error)
+	// Reserve changes a reservation through a hold at the callee.
+	Reserve(ctx context.Context, in *ReserveRequest, opts ...grpc.CallOption) (*EditResponse, error)
+	// Reservations counts those that the callee stores.
+	Reservations(ctx context.Context, in *ReservationsRequest, opts ...grpc.CallOption) (*ReservationsResponse, error)
 }
 
 type recordsClient struct {
@@ -76,6 +82,26 @@ func (c *recordsClient) Raise(ctx context.Context, in *RaiseRequest, opts ...grp
 	return out, nil
 }
 
+func (c *recordsClient) Reserve(ctx context.Context, in *ReserveRequest, opts ...grpc.CallOption) (*EditResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EditResponse)
+	err := c.cc.Invoke(ctx, Records_Reserve_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *recordsClient) Reservations(ctx context.Context, in *ReservationsRequest, opts ...grpc.CallOption) (*ReservationsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReservationsResponse)
+	err := c.cc.Invoke(ctx, Records_Reservations_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // RecordsServer is the server API for Records service.
 // All implementations must embed UnimplementedRecordsServer
 // for forward compatibility.
@@ -86,6 +112,10 @@ type RecordsServer interface {
 	Edit(context.Context, *EditRequest) (*EditResponse, error)
 	// Raise makes the callee's later tokens higher than a given one.
 	Raise(context.Context, *RaiseRequest) (*RaiseResponse, error)
+	// Reserve changes a reservation through a hold at the callee.
+	Reserve(context.Context, *ReserveRequest) (*EditResponse, error)
+	// Reservations counts those that the callee stores.
+	Reservations(context.Context, *ReservationsRequest) (*ReservationsResponse, error)
 	mustEmbedUnimplementedRecordsServer()
 }
 
@@ -104,6 +134,12 @@ func (UnimplementedRecordsServer) Edit(context.Context, *EditRequest) (*EditResp
 }
 func (UnimplementedRecordsServer) Raise(context.Context, *RaiseRequest) (*RaiseResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Raise not implemented")
+}
+func (UnimplementedRecordsServer) Reserve(context.Context, *ReserveRequest) (*EditResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Reserve not implemented")
+}
+func (UnimplementedRecordsServer) Reservations(context.Context, *ReservationsRequest) (*ReservationsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Reservations not implemented")
 }
 func (UnimplementedRecordsServer) mustEmbedUnimplementedRecordsServer() {}
 func (UnimplementedRecordsServer) testEmbeddedByValue()                 {}
@@ -180,6 +216,42 @@ func _Records_Raise_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Records_Reserve_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReserveRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RecordsServer).Reserve(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Records_Reserve_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RecordsServer).Reserve(ctx, req.(*ReserveRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Records_Reservations_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReservationsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RecordsServer).Reservations(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Records_Reservations_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RecordsServer).Reservations(ctx, req.(*ReservationsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Records_ServiceDesc is the grpc.ServiceDesc for Records service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -198,6 +270,14 @@ var Records_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Raise",
 			Handler:    _Records_Raise_Handler,
+		},
+		{
+			MethodName: "Reserve",
+			Handler:    _Records_Reserve_Handler,
+		},
+		{
+			MethodName: "Reservations",
+			Handler:    _Records_Reservations_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -58,6 +58,10 @@ const (
 	LocksTicketProcedure = "/conch.v1.Locks/Ticket"
 	// LocksResumeProcedure is the procedure name of the Locks's Resume RPC.
 	LocksResumeProcedure = "/conch.v1.Locks/Resume"
+	// LocksAllowReservationsProcedure is the procedure name of the Locks's AllowReservations RPC.
+	LocksAllowReservationsProcedure = "/conch.v1.Locks/AllowReservations"
+	// LocksReserveProcedure is the procedure name of the Locks's Reserve RPC.
+	LocksReserveProcedure = "/conch.v1.Locks/Reserve"
 )
 
 var (
@@ -173,6 +177,20 @@ var (
 			Procedure:  LocksResumeProcedure,
 		}
 	})
+	locksAllowReservationsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     v1.File_conch_v1_locks_proto.Services().ByName("Locks").Methods().ByName("AllowReservations"),
+			Procedure:  LocksAllowReservationsProcedure,
+		}
+	})
+	locksReserveSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     v1.File_conch_v1_locks_proto.Services().ByName("Locks").Methods().ByName("Reserve"),
+			Procedure:  LocksReserveProcedure,
+		}
+	})
 )
 
 // LocksClient is a client for the conch.v1.Locks service.
@@ -249,6 +267,17 @@ type LocksClient interface {
 	// for this move or a later one. FAILED_PRECONDITION: the hold is over, or the voters do not
 	// know it. INVALID_ARGUMENT: the ticket is damaged, or of another lock or cluster.
 	Resume(context.Context, *v1.ResumeRequest) (*v1.ResumeResponse, error)
+	// AllowReservations must succeed before a reservation begins. The first call in a cluster shuts out
+	// older releases for good, and may take a TTL. It needs the right to take the lock.
+	// UNIMPLEMENTED: the cluster does not come from conch init, or a member is too old.
+	// INVALID_ARGUMENT with the name LEASE_LENGTH: the lease is too short or too long.
+	AllowReservations(context.Context, *v1.AllowReservationsRequest) (*v1.AllowReservationsResponse, error)
+	// Reserve begins, renews or removes a reservation, within a hold from Acquire with a purpose. After
+	// success, the owner has the lock for the length, counted from before the call was sent. A call that
+	// fails may still take effect. A visit takes only one such call, which may be repeated.
+	// FAILED_PRECONDITION with the name NOT_RESERVED: the owner does not have the lock. The other errors
+	// are those of SetNote.
+	Reserve(context.Context, *v1.ReserveRequest) (*v1.ReserveResponse, error)
 }
 
 // NewLocksClient constructs a client for the conch.v1.Locks service. Multiple service clients may
@@ -351,6 +380,17 @@ type LocksHandler interface {
 	// for this move or a later one. FAILED_PRECONDITION: the hold is over, or the voters do not
 	// know it. INVALID_ARGUMENT: the ticket is damaged, or of another lock or cluster.
 	Resume(context.Context, *v1.ResumeRequest) (*v1.ResumeResponse, error)
+	// AllowReservations must succeed before a reservation begins. The first call in a cluster shuts out
+	// older releases for good, and may take a TTL. It needs the right to take the lock.
+	// UNIMPLEMENTED: the cluster does not come from conch init, or a member is too old.
+	// INVALID_ARGUMENT with the name LEASE_LENGTH: the lease is too short or too long.
+	AllowReservations(context.Context, *v1.AllowReservationsRequest) (*v1.AllowReservationsResponse, error)
+	// Reserve begins, renews or removes a reservation, within a hold from Acquire with a purpose. After
+	// success, the owner has the lock for the length, counted from before the call was sent. A call that
+	// fails may still take effect. A visit takes only one such call, which may be repeated.
+	// FAILED_PRECONDITION with the name NOT_RESERVED: the owner does not have the lock. The other errors
+	// are those of SetNote.
+	Reserve(context.Context, *v1.ReserveRequest) (*v1.ReserveResponse, error)
 }
 
 // RegisterLocksHandler registers svc as the conch.v1.Locks implementation on server.
@@ -373,6 +413,8 @@ func RegisterLocksHandler(server *connect.Server, svc LocksHandler) {
 		connect.Method{Spec: locksDowngradeSpec(), Handler: adapter.downgrade},
 		connect.Method{Spec: locksTicketSpec(), Handler: adapter.ticket},
 		connect.Method{Spec: locksResumeSpec(), Handler: adapter.resume},
+		connect.Method{Spec: locksAllowReservationsSpec(), Handler: adapter.allowReservations},
+		connect.Method{Spec: locksReserveSpec(), Handler: adapter.reserve},
 	)
 }
 
@@ -456,6 +498,14 @@ func (UnimplementedLocksHandler) Ticket(context.Context, *v1.TicketRequest) (*v1
 
 func (UnimplementedLocksHandler) Resume(context.Context, *v1.ResumeRequest) (*v1.ResumeResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Locks.Resume is not implemented")
+}
+
+func (UnimplementedLocksHandler) AllowReservations(context.Context, *v1.AllowReservationsRequest) (*v1.AllowReservationsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Locks.AllowReservations is not implemented")
+}
+
+func (UnimplementedLocksHandler) Reserve(context.Context, *v1.ReserveRequest) (*v1.ReserveResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "conch.v1.Locks.Reserve is not implemented")
 }
 
 type locksClient struct {
@@ -585,6 +635,22 @@ func (c *locksClient) Ticket(ctx context.Context, req *v1.TicketRequest) (*v1.Ti
 func (c *locksClient) Resume(ctx context.Context, req *v1.ResumeRequest) (*v1.ResumeResponse, error) {
 	var res v1.ResumeResponse
 	if err := c.client.CallUnary(ctx, locksResumeSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *locksClient) AllowReservations(ctx context.Context, req *v1.AllowReservationsRequest) (*v1.AllowReservationsResponse, error) {
+	var res v1.AllowReservationsResponse
+	if err := c.client.CallUnary(ctx, locksAllowReservationsSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *locksClient) Reserve(ctx context.Context, req *v1.ReserveRequest) (*v1.ReserveResponse, error) {
+	var res v1.ReserveResponse
+	if err := c.client.CallUnary(ctx, locksReserveSpec(), req, &res); err != nil {
 		return nil, err
 	}
 	return &res, nil
@@ -774,6 +840,30 @@ func (h locksHandler) resume(ctx context.Context, _ connect.Spec, stream connect
 		return err
 	}
 	res, err := h.svc.Resume(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h locksHandler) allowReservations(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req v1.AllowReservationsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.AllowReservations(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h locksHandler) reserve(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req v1.ReserveRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Reserve(ctx, &req)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,148 @@
+// Package reserved acts for the owners of reservations, at a peer and in a client: it begins, renews and
+// releases reservations, and makes a hold of a long lease. Package reservation has the terms.
+package reserved
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/view"
+)
+
+// Source is a locker.Source whose locks can be reserved. Its visits implement locker.Visit.
+type Source interface {
+	locker.Source
+	// AllowReservations sets the cluster's mark if it is missing (L10). It first checks the length of a
+	// long lease, unless that is 0. A try gives up after MarkTime.
+	AllowReservations(ctx context.Context, lock string, lease time.Duration, try bool) error
+	// ReserveInStep makes a change within the hold that has a token, at any peer.
+	ReserveInStep(ctx context.Context, lock string, step algo.Token, c reservation.Change) error
+	// Look is that of conch.Peer.
+	Look(ctx context.Context, lock string) (view.View, error)
+	// Agent returns the source's only agent.
+	Agent() *Agent
+}
+
+// MarkTime returns how long a try waits for the mark. A cluster that has just started or changed takes
+// a TTL to agree on the next change.
+func MarkTime(ttl time.Duration) time.Duration { return 3*ttl + TryFor }
+
+// TryFor replaces locker.TryFor for an owner, who may have to wait for a visit or for the voters' disks.
+const TryFor = 5 * time.Second
+
+// Agent acts for the owners that use one source. Its methods are safe for concurrent use.
+type Agent struct {
+	from  Source
+	clock func() algo.Instant
+	label string
+
+	mu       sync.Mutex
+	holds    map[*hold]bool // nil after Close
+	renewals sync.WaitGroup
+}
+
+// NewAgent returns the agent of a source, given the source's clock and its default label.
+func NewAgent(from Source, clock func() algo.Instant, label string) *Agent {
+	return &Agent{from: from, clock: clock, label: label, holds: make(map[*hold]bool)}
+}
+
+// NewOwner returns a random name that is never shown.
+func NewOwner() string { return reservation.SecretPrefix + rand.Text() }
+
+// Owner is one owner of one lock. Both names have been checked.
+type Owner struct {
+	*Agent
+	Lock, Name string
+}
+
+func (o Owner) claim(p reservation.Purpose) reservation.Claim {
+	return reservation.Claim{Purpose: p, Selector: reservation.Selector{Owner: o.Name}}
+}
+
+func (o Owner) change(a reservation.Action, length time.Duration) reservation.Change {
+	return reservation.Change{Action: a, Selector: reservation.Selector{Owner: o.Name}, Length: length}
+}
+
+// request completes a request that views show.
+func (o Owner) request(r locker.Request, p reservation.Purpose) locker.Request {
+	r.Claim, r.Label = o.claim(p), cmp.Or(r.Label, reservation.Label(o.Name, o.label))
+	return r
+}
+
+// limit bounds the context of a try.
+func limit(ctx context.Context, try bool) (context.Context, context.CancelFunc) {
+	if try {
+		return context.WithTimeoutCause(ctx, TryFor, fault.ErrCannotTell)
+	}
+	return ctx, func() {}
+}
+
+// visit calls f in a visit, and again in a new one whenever the visit is lost before f has succeeded.
+func (o Owner) visit(ctx context.Context, r locker.Request, f func(locker.Visit) error) error {
+	for retry := (backoff.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; retry.Wait(ctx) {
+		h, err := o.from.Acquire(ctx, o.Lock, r)
+		if err != nil {
+			return err
+		}
+		err = f(h.(locker.Visit))
+		_ = h.Release() // A change that was confirmed stays.
+		if !errors.Is(err, fault.ErrLost) && !errors.Is(err, fault.ErrAskAgain) || errors.Is(err, fault.ErrNotReserved) {
+			return err
+		}
+	}
+}
+
+// under is visit for an owner that has the reservation.
+func (o Owner) under(ctx context.Context, f func(locker.Visit) error) error {
+	return o.visit(ctx, locker.Request{Claim: o.claim(reservation.ToVisit)}, f)
+}
+
+// remove removes the reservation in a visit (L7), and reports whether the owner had it.
+func (o Owner) remove(ctx context.Context) (had bool, err error) {
+	err = o.under(ctx, func(v locker.Visit) error {
+		had = true
+		return v.Reserve(ctx, o.change(reservation.Remove, 0))
+	})
+	if errors.Is(err, fault.ErrNotReserved) {
+		return had, nil
+	}
+	return had, err
+}
+
+const (
+	// releaseTime is how long Unlock tries to remove a reservation, and closeTime how long a caller
+	// does that is giving up. After a failure, the voters remove the reservation when its time is over.
+	releaseTime = 15 * time.Second
+	closeTime   = 2 * time.Second
+)
+
+// removeWithin is remove for a caller without a context.
+func (o Owner) removeWithin(limit time.Duration) (had bool, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	return o.remove(ctx)
+}
+
+// Close ends all long leases with a cause, and tries to free their locks. Detached locks stay.
+func (a *Agent) Close(cause error) {
+	a.mu.Lock()
+	holds := a.holds
+	a.holds = nil
+	a.mu.Unlock()
+	var all sync.WaitGroup
+	for h := range holds {
+		h.End(cause)
+		all.Go(func() { _ = h.release(closeTime) })
+	}
+	all.Wait()
+	a.renewals.Wait()
+}

@@ -1,0 +1,90 @@
+package reservation
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// Timers times the reservations in one voter's store (L6). The timers are only in memory, so after a
+// restart they end late, and never early. The zero value is ready for use.
+type Timers struct {
+	locks   map[string]*Timer
+	clients map[Hash]int
+	next    algo.Instant // No timer that runs ends earlier.
+}
+
+// Timer is the time of one nonce.
+type Timer struct {
+	Reservation
+	Number algo.Token // of the memo
+	Ends   algo.Instant
+	due    bool
+}
+
+// Saw takes note of a memo that the voter has stored, with a reservation or nil. Drift bounds the
+// difference between the rates of two clocks, in parts per million.
+//
+// The voter sees a nonce only after the owner has read its clock, so the timer outlasts the owner's belief.
+func (t *Timers) Saw(lock string, number algo.Token, r *Reservation, now algo.Instant, drift int64) {
+	old := t.locks[lock]
+	switch {
+	case old == nil:
+	case old.Number > number:
+		return
+	case r != nil && r.Nonce == old.Nonce:
+		old.Reservation, old.Number = *r, number
+		return
+	default:
+		t.Forget(lock, old.Nonce)
+	}
+	if r == nil {
+		return
+	}
+	if t.locks == nil {
+		t.locks, t.clients = make(map[string]*Timer), make(map[Hash]int)
+	}
+	length := algo.Duration(r.Length)
+	ends := now.Add(length + algo.Duration(float64(length)*2*float64(drift)/1e6) + 1)
+	t.locks[lock], t.next = &Timer{Reservation: *r, Number: number, Ends: ends}, min(t.next, ends)
+	t.clients[r.Client]++
+}
+
+// Forget drops the timer of a lock, if it is for that nonce.
+func (t *Timers) Forget(lock string, nonce uint64) {
+	if old := t.locks[lock]; old != nil && old.Nonce == nonce {
+		delete(t.locks, lock)
+		if t.clients[old.Client]--; t.clients[old.Client] == 0 {
+			delete(t.clients, old.Client)
+		}
+	}
+}
+
+// Due returns the locks whose timers have ended, sorted, and each timer only once. No other timer ends
+// before next.
+func (t *Timers) Due(now algo.Instant) (locks []string, next algo.Instant) {
+	if now < t.next && len(t.locks) > 0 {
+		return nil, t.next
+	}
+	t.next = algo.Never
+	for lock, timer := range t.locks {
+		switch {
+		case timer.due:
+		case timer.Ends <= now:
+			timer.due, locks = true, append(locks, lock)
+		default:
+			t.next = min(t.next, timer.Ends)
+		}
+	}
+	slices.Sort(locks)
+	return locks, t.next
+}
+
+// Of returns the timer of a lock, or nil. The caller must not change it.
+func (t *Timers) Of(lock string) *Timer { return t.locks[lock] }
+
+// Usage counts the reservations of one client, and those of all.
+type Usage struct{ Own, Total int }
+
+// Usage counts the reservations that the voter stores.
+func (t *Timers) Usage(client string) Usage { return Usage{t.clients[HashOf(client)], len(t.locks)} }

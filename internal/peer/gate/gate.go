@@ -1,0 +1,165 @@
+// Package gate stands between a peer's callers and its node, and keeps a reserved lock for its owner.
+// It also removes reservations whose time is over. Package reservation has the terms and the decisions.
+package gate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/hold/quota"
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/rpc/fault"
+)
+
+// Voters answers questions about reservations without taking a lock. No answer lets a caller in.
+type Voters interface {
+	// Reservation returns that of a lock's newest memo, or nil. No newer memo was confirmed before the call.
+	Reservation(ctx context.Context, lock string) (*reservation.Reservation, error)
+	// Reservations counts those that one of the voters stores.
+	Reservations(ctx context.Context, client string) (reservation.Usage, error)
+}
+
+// Gate grants the locks of one peer. Its methods are safe for concurrent use.
+type Gate struct {
+	node   *node.Node
+	voters Voters
+	room   room
+}
+
+// New returns the gate of a node. The caller runs Expire.
+func New(n *node.Node, voters Voters) *Gate {
+	return &Gate{node: n, voters: voters, room: room{limit: quota.Limit{Max: maxReserved, Kept: keptReserved}, clients: make(map[string]int)}}
+}
+
+// Acquire is node.Node.Acquire behind the gate.
+func (g *Gate) Acquire(ctx context.Context, lock string, r locker.Request) (*node.Hold, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	h, wait, err := g.Begin(lock, r)
+	if wait != nil {
+		return wait(ctx)
+	}
+	return h, err
+}
+
+// Begin is node.Node.Begin behind the gate. A lock without a reservation costs a plain caller nothing.
+func (g *Gate) Begin(lock string, r locker.Request) (*node.Hold, func(context.Context) (*node.Hold, error), error) {
+	if r.Claim.Purpose != reservation.Plain {
+		return nil, (&caller{g, lock, r}).claim, nil
+	}
+	h, wait, err := g.node.Begin(lock, r)
+	if wait == nil && (err != nil || !h.Hidden()) {
+		return h, nil, err
+	}
+	c := &caller{g, lock, r}
+	return nil, func(ctx context.Context) (*node.Hold, error) {
+		if wait == nil {
+			return c.plain(ctx, h)
+		}
+		h, err := wait(ctx)
+		if err != nil || !h.Hidden() {
+			return h, err
+		}
+		return c.plain(ctx, h)
+	}, nil
+}
+
+// caller is one request at the gate.
+type caller struct {
+	*Gate
+	lock string
+	locker.Request
+}
+
+// plain goes on with a plain caller whose hold is hidden.
+func (c *caller) plain(ctx context.Context, h *node.Hold) (*node.Hold, error) {
+	c.Unlisted = true
+	defer c.node.Park(c.lock, c.Request)()
+	h, err := c.judge(ctx, h)
+	if c.waits(err) {
+		return c.queue(ctx)
+	}
+	return h, err
+}
+
+// claim serves a caller that names an owner or a reservation.
+func (c *caller) claim(ctx context.Context) (h *node.Hold, err error) {
+	if c.Unlisted = true; c.Claim.Purpose != reservation.ToVisit {
+		defer c.node.Park(c.lock, c.Request)()
+	}
+	switch {
+	case c.Claim.Purpose == reservation.ToBegin:
+		h, err = c.begin(ctx)
+	case c.node.Reserves() || c.node.Membership().Configuration.PinsKeys():
+		h, err = c.skipLine(ctx, c.Claim.Admit)
+	default:
+		return nil, fault.ErrNotReserved
+	}
+	if err == nil && c.Claim.Visits() {
+		limit := time.AfterFunc(visitTime+2*h.TTL(), func() { h.End(errLongVisit) })
+		h.Tie(func(error) { limit.Stop() })
+	}
+	return h, err
+}
+
+// visitTime, plus two TTLs, bounds a visit. No view would show who keeps the lock.
+const visitTime = 30 * time.Second
+
+var errLongVisit = fault.Lost("a visit may only last for a read or a write")
+
+// enter takes the lock of relay once, and judges the caller.
+func (c *caller) enter(ctx context.Context) (*node.Hold, error) {
+	h, err := c.node.Acquire(ctx, c.lock, c.Request)
+	if err != nil || !h.Hidden() {
+		return h, err
+	}
+	return c.judge(ctx, h)
+}
+
+// judge admits a hidden hold or releases it, by the confirmed memo (L1).
+func (c *caller) judge(ctx context.Context, h *node.Hold) (*node.Hold, error) {
+	r, err := c.read(ctx, h)
+	if err == nil {
+		err = c.Claim.Admit(r)
+	}
+	if err == nil && r == nil && c.Claim.Purpose == reservation.ToBegin {
+		err = c.takeRoom(ctx, h)
+	}
+	if err != nil {
+		_ = h.Release() // The caller has never seen the hold.
+		return nil, err
+	}
+	h.Admit(r)
+	return h, nil
+}
+
+// errUnread means that the confirmed memo could not be read in this hold.
+var errUnread = fmt.Errorf("%w", fault.ErrCannotTell)
+
+// read returns the reservation of the confirmed memo, or nil.
+func (c *caller) read(ctx context.Context, h *node.Hold) (*reservation.Reservation, error) {
+	if c.Try {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, locker.TryFor, fault.ErrCannotTell)
+		defer cancel()
+	}
+	m, err := h.Recall(ctx)
+	switch err = cmp.Or(err, h.Err()); {
+	case err == nil:
+		return m.Reservation, nil
+	case ctx.Err() != nil, errors.Is(err, fault.ErrClosed), errors.Is(err, fault.ErrNotesFull) && c.Claim.Purpose != reservation.Plain:
+		return nil, err
+	}
+	return nil, fault.Wait{Text: "the lock may be reserved: " + err.Error()}.Wrap(errUnread)
+}
+
+// waits reports whether the caller asks again after this result of judge.
+func (c *caller) waits(err error) bool {
+	return !c.Try && (errors.Is(err, reservation.ErrReserved) || errors.Is(err, errUnread))
+}

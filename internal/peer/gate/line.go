@@ -1,0 +1,142 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/sys/backoff"
+)
+
+// This file has rule L5: how callers wait for a reserved lock. Safety does not depend on it.
+
+// queue waits for the line, and then asks for the lock until the caller passes the gate. So only one
+// caller in the cluster polls, and the others keep their order.
+func (c *caller) queue(ctx context.Context) (*node.Hold, error) {
+	for {
+		line, err := c.node.Acquire(ctx, reservation.Line(c.lock), locker.Request{
+			Try: c.Try, Others: c.Others, Unlisted: true, Claim: reservation.Claim{Purpose: reservation.ToVisit},
+		})
+		if err != nil && ctx.Err() != nil {
+			return nil, errWaited(ctx)
+		} else if err != nil {
+			return nil, err
+		}
+		h, err := c.enter(ctx)
+		for c.waits(err) && c.rest(ctx) && line.Err() == nil {
+			h, err = c.enter(ctx)
+		}
+		if _ = line.Release(); !c.waits(err) {
+			return h, err
+		}
+	}
+}
+
+func errWaited(ctx context.Context) error {
+	return fault.Wait{Text: "waits for a lock that is reserved, or about to be"}.Wrap(context.Cause(ctx))
+}
+
+// rest waits between two requests for the lock, and reports whether ctx still lasts.
+func (c *caller) rest(ctx context.Context) bool {
+	pause := min(time.Duration(c.node.TTL())/20, time.Second)
+	return (&backoff.Backoff{Min: pause, Max: pause}).Wait(ctx)
+}
+
+var (
+	errRepeats = errors.New("the owner already has the reservation")
+	errIsNew   = errors.New("the owner does not have the reservation")
+)
+
+// begin serves a caller that wants to begin a reservation. It waits in the line, unless the lock is
+// already reserved for its owner.
+func (c *caller) begin(ctx context.Context) (*node.Hold, error) {
+	failIf := func(repeats bool, err error) func(*reservation.Reservation) error {
+		return func(r *reservation.Reservation) error {
+			if c.Claim.Repeats(r) == repeats {
+				return err
+			}
+			return nil
+		}
+	}
+	for {
+		h, err := c.unless(ctx, firstRepeatCheck, failIf(true, errRepeats), c.queue)
+		if errors.Is(err, fault.ErrTaken) && !errors.Is(err, reservation.ErrReserved) { // A waiter was in the way of a try.
+			if r, unknown := c.voters.Reservation(ctx, c.lock); unknown != nil {
+				return nil, fault.Wait{Text: unknown.Error()}.Wrap(fault.ErrCannotTell)
+			} else if c.Claim.Repeats(r) {
+				err = errRepeats
+			}
+		}
+		if !errors.Is(err, errRepeats) {
+			return h, err
+		}
+		if h, err = c.skipLine(ctx, failIf(false, errIsNew)); !errors.Is(err, errIsNew) && !c.waits(err) {
+			return h, err
+		}
+	}
+}
+
+const (
+	// firstRepeatCheck is long enough that a caller who finds the line free need not ask the voters.
+	firstRepeatCheck = 50 * time.Millisecond
+	// firstOwnerCheck is long enough that renewals at a busy peer need not ask them either.
+	firstOwnerCheck = time.Second
+	// maxCheck is the longest time between two checks.
+	maxCheck = 4 * time.Second
+	// ownerWait is how long an owner's try waits, since the holder of the line may be in its way.
+	ownerWait = 2 * time.Second
+)
+
+var errOwnerWaited = errors.New("the owner has waited long enough")
+
+// skipLine serves a caller that has the reservation. The wait ends if check fails, because the caller
+// could otherwise wait for hours behind the next holder.
+func (c *caller) skipLine(ctx context.Context, check func(*reservation.Reservation) error) (*node.Hold, error) {
+	patient, waiting := *c, ctx
+	if c.Try {
+		var cancel context.CancelFunc
+		waiting, cancel = context.WithTimeoutCause(ctx, ownerWait, errOwnerWaited)
+		defer cancel()
+		patient.Try = false
+	}
+	h, err := c.unless(waiting, firstOwnerCheck, check, func(ctx context.Context) (*node.Hold, error) {
+		for {
+			if h, err := patient.enter(ctx); !errors.Is(err, errUnread) {
+				return h, err
+			}
+			c.rest(ctx)
+		}
+	})
+	if errors.Is(err, errOwnerWaited) {
+		return c.enter(ctx) // A try of relay tells a holder from an outage.
+	}
+	return h, err
+}
+
+// unless calls wait, and meanwhile checks the reservation that the voters have. If a check fails
+// before wait succeeds, unless returns the error of the check.
+func (c *caller) unless(ctx context.Context, first time.Duration, check func(*reservation.Reservation) error, wait func(context.Context) (*node.Hold, error)) (*node.Hold, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var failed error
+	var checks sync.WaitGroup
+	checks.Go(func() {
+		defer cancel()
+		for pause := (backoff.Backoff{Min: first, Max: maxCheck}); failed == nil && pause.Wait(ctx); {
+			if r, err := c.voters.Reservation(ctx, c.lock); err == nil {
+				failed = check(r)
+			}
+		}
+	})
+	h, err := wait(ctx)
+	cancel()
+	if checks.Wait(); err != nil {
+		return nil, cmp.Or(failed, err)
+	}
+	return h, nil
+}

@@ -1,0 +1,104 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
+)
+
+// expiry times the reservations that this voter stores (L6). Node.mu guards it.
+type expiry struct {
+	timers   reservation.Timers
+	started  chan struct{}                 // tells AwaitExpiry of a new timer
+	removals map[string]context.CancelFunc // by lock; each ends the context of an Expired
+}
+
+// Expired is a reservation whose time is over.
+type Expired struct {
+	Lock  string
+	Nonce uint64
+	// Context ends when the voter no longer stores that nonce.
+	Context context.Context
+}
+
+// timeMemo takes note of a memo on this voter's disk. n.mu is held, and the clock was read after
+// the memo arrived.
+func (n *Node) timeMemo(m *algo.LockMemo) {
+	e := &n.expiry
+	old := e.timers.Of(m.Lock)
+	if m.Lock == "" && m.Erase {
+		e.timers = reservation.Timers{}
+		for lock := range e.removals {
+			e.endRemoval(lock)
+		}
+	}
+	if old == nil && !memo.IsReserved(m.Text) {
+		return
+	}
+	r, _, _ := memo.CutReservation([]byte(m.Text)) // The gate lets nobody in if the memo cannot be read.
+	if e.timers.Saw(m.Lock, m.Number, r, n.now, n.Drift()); e.timers.Of(m.Lock) == old {
+		return
+	}
+	e.endRemoval(m.Lock)
+	select {
+	case e.started <- struct{}{}:
+	default:
+	}
+}
+
+func (e *expiry) endRemoval(lock string) {
+	if cancel := e.removals[lock]; cancel != nil {
+		cancel()
+		delete(e.removals, lock)
+	}
+}
+
+// expiryCheck is how often timers are compared with the clock. Go's own timers stand still while the
+// machine sleeps.
+const expiryCheck = 250 * time.Millisecond
+
+// AwaitExpiry returns the next reservations whose time is over, or nil when the node has ended. The
+// contexts derive from ctx.
+func (n *Node) AwaitExpiry(ctx context.Context) []Expired {
+	for {
+		list, idle := n.expired(ctx)
+		if len(list) > 0 {
+			return list
+		}
+		var check <-chan time.Time
+		started := n.expiry.started
+		if !idle {
+			check, started = time.After(expiryCheck), nil
+		}
+		select {
+		case <-check:
+		case <-started:
+		case <-n.done:
+			return nil
+		}
+	}
+}
+
+func (n *Node) expired(ctx context.Context) (list []Expired, idle bool) {
+	n.mu.Lock()
+	defer n.unlock()
+	n.readClock()
+	e := &n.expiry
+	locks, next := e.timers.Due(n.now)
+	for _, lock := range locks {
+		x := Expired{Lock: lock, Nonce: e.timers.Of(lock).Nonce}
+		x.Context, e.removals[lock] = context.WithCancel(ctx)
+		list = append(list, x)
+	}
+	return list, next == algo.Never
+}
+
+// Reservations counts those that this voter stores.
+func (n *Node) Reservations(client string) reservation.Usage {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.expiry.timers.Usage(client)
+}

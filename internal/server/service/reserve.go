@@ -1,0 +1,82 @@
+package service
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/access/rules"
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/server/inbound"
+	"github.com/conchlock/conch/internal/server/session"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+)
+
+// decodeClaim returns what a request says about reservations.
+func decodeClaim(ctx context.Context, r *conchv1.AcquireRequest, share algo.Share) (c reservation.Claim, err error) {
+	switch purpose := r.GetPurpose(); {
+	case purpose == conchv1.Purpose_PURPOSE_UNSPECIFIED && r.GetOwner() == "":
+		return c, nil
+	case purpose < conchv1.Purpose_PURPOSE_BEGIN || purpose > conchv1.Purpose_PURPOSE_STEP:
+		return c, invalid("purpose: an owner needs PURPOSE_BEGIN, PURPOSE_VISIT or PURPOSE_STEP")
+	case !share.Whole():
+		return c, invalid("share: an owner needs the whole lock, so leave share out")
+	}
+	if c.Owner, err = reservation.OwnerName(r.GetOwner()); err != nil {
+		return c, invalid("%v", err)
+	}
+	// A reservation outlives its process, so the quota goes by the identity if there is one.
+	conn := connOf(ctx)
+	c.Purpose, c.Client = reservation.Purpose(r.GetPurpose()), cmp.Or(conn.identity().String(), inbound.Origin(conn.Conn))
+	return c, nil
+}
+
+// mayTake returns the canonical name of a lock, if the caller may take that lock.
+func (l *locks) mayTake(ctx context.Context, typed string) (string, error) {
+	lock, err := algo.LockName(typed)
+	if err != nil {
+		return "", invalid("%v", err)
+	}
+	return lock, l.access.check(ctx, rules.Take, lock)
+}
+
+// AllowReservations implements conchv1connect.LocksHandler.
+func (l *locks) AllowReservations(ctx context.Context, r *conchv1.AllowReservationsRequest) (*conchv1.AllowReservationsResponse, error) {
+	by := audit.Author{By: cmp.Or(printable(r.GetBy()), "a client"), Identity: connOf(ctx).identity().String()}
+	_, err := l.mayTake(ctx, r.GetLock())
+	if err = cmp.Or(err, checkText("by", by.By)); err != nil {
+		return nil, err
+	}
+	return &conchv1.AllowReservationsResponse{}, refuse(l.peer.AllowReservationsFor(ctx, by, r.GetLease().AsDuration(), r.GetTry()))
+}
+
+// decodeChange returns the change that an owner asks for.
+func decodeChange(r *conchv1.ReserveRequest) (c reservation.Change, err error) {
+	if r.GetAction() < conchv1.ReserveRequest_ACTION_BEGIN || r.GetAction() > conchv1.ReserveRequest_ACTION_REMOVE {
+		return c, invalid("action: use ACTION_BEGIN, ACTION_RENEW or ACTION_REMOVE")
+	}
+	if c.Owner, err = reservation.OwnerName(r.GetOwner()); err != nil {
+		return c, invalid("%v", err)
+	}
+	c.Action, c.Length = reservation.Action(r.GetAction()), r.GetLength().AsDuration()
+	return c, refuse(c.Check())
+}
+
+// Reserve implements conchv1connect.LocksHandler.
+func (l *locks) Reserve(ctx context.Context, r *conchv1.ReserveRequest) (*conchv1.ReserveResponse, error) {
+	lock, err := l.mayTake(ctx, r.GetLock())
+	if err != nil {
+		return nil, err
+	}
+	change, err := decodeChange(r)
+	if err != nil {
+		return nil, err
+	}
+	if r.GetSession() == "" {
+		err = l.peer.ReserveInStep(ctx, lock, algo.Token(r.GetToken()), change)
+	} else {
+		err = l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error { return h.Reserve(ctx, change) })
+	}
+	return &conchv1.ReserveResponse{}, refuse(err)
+}

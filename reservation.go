@@ -1,0 +1,177 @@
+package conch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/hold/reserved"
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/rpc/fault"
+)
+
+// Errors of long leases and detached locks, to compare with errors.Is.
+var (
+	// ErrNotReserved is the ErrLost of an owner that does not have the lock: its reservation has expired,
+	// was released or ended by force, or has never begun.
+	ErrNotReserved = fault.ErrNotReserved
+	// ErrLeaseLength means that a lease or a reservation is too short or too long. Nothing was stored.
+	ErrLeaseLength = fault.ErrLeaseLength
+	// ErrReservationsUnsupported means that the cluster was not founded with Init or conch init, or that a
+	// peer runs a release without reservations. The caller never gets a short lease instead.
+	ErrReservationsUnsupported = fault.ErrNoReservations
+)
+
+// WithLease gives an exclusive hold a long lease, from four times the cluster's TTL to 30 days. The hold
+// then keeps its token through an outage of its network, its machine, its peer or all voters. The outage
+// may last for the lease, less 10 seconds and about two TTLs. If the holder dies, the lock stays taken for
+// the rest of the lease.
+//
+// Notes and the result of a job wait for the end of an outage, and Unlock waits for up to 15 seconds.
+// The holder cannot downgrade or be asked for the lock. TryLock may take 5 seconds, and three TTLs more
+// at the cluster's first use.
+//
+// After the first use of WithLease or Reservation.Acquire, the cluster refuses peers older than release 0.6.
+func WithLease(length time.Duration) Option { return func(o *settings) { o.lease = &length } }
+
+// WithOwner takes the lock as a step under that owner's Reservation. A step is an ordinary exclusive
+// hold with a token of its own, and does not renew the reservation. If the owner does not have the
+// lock, the error wraps ErrNotReserved.
+func WithOwner(owner string) Option { return func(o *settings) { o.owner = &owner } }
+
+// NewOwner returns a random name for the owner of a Reservation. Unlike other names, it is a secret that
+// no view or log shows.
+func NewOwner() string { return reserved.NewOwner() }
+
+// Reservation is a detached lock: a lock that belongs to a name, and outlives the process that has
+// acquired it. Any program that may take the lock and knows the name is the owner, on any machine.
+// Repeating a call is harmless. A call that fails may still have taken effect.
+//
+// Do the work in steps, with WithOwner. Only steps have tokens, and contexts that end with the lock.
+// Other work must be over before the reserved time is.
+type Reservation struct {
+	mutex *Mutex
+	owner string
+}
+
+// Reservation returns the detached lock of an owner, such as a build number, a host name or the result of
+// NewOwner. It contacts nobody. WithLabel and WithProgress apply to Acquire.
+func (m *Mutex) Reservation(owner string, options ...Option) *Reservation {
+	return &Reservation{m.With(options...), owner}
+}
+
+// Acquire waits for the lock, and reserves it for a time from 1 second to 30 days. If the owner already
+// has the lock, Acquire sets the time that is left, as Renew does.
+func (r *Reservation) Acquire(ctx context.Context, length time.Duration) error {
+	return r.acquire(ctx, length, false)
+}
+
+// TryAcquire is like Acquire, but fails as Mutex.TryLock does with WithLease.
+func (r *Reservation) TryAcquire(ctx context.Context, length time.Duration) error {
+	return r.acquire(ctx, length, true)
+}
+
+func (r *Reservation) acquire(ctx context.Context, length time.Duration, try bool) error {
+	return r.call(reservation.CheckLength(length), func(o reserved.Owner, request locker.Request) error {
+		request.Try = try
+		if r.mutex.heldWithin(ctx) { // Only the owner's own step does not keep it waiting.
+			if err := o.Renew(ctx, length); !errors.Is(err, ErrNotReserved) {
+				return err
+			}
+			return ErrSelfDeadlock
+		}
+		err := o.Acquire(ctx, request, length)
+		if try && err != nil {
+			return outcome(ctx, err)
+		}
+		return err
+	})
+}
+
+// Renew sets the time that is left, counted from the call. While a step runs, that time is at least the
+// previous length. Success proves that nobody else has had the lock since Acquire. If the owner does not
+// have the lock, the error wraps ErrNotReserved.
+func (r *Reservation) Renew(ctx context.Context, length time.Duration) error {
+	return r.call(reservation.CheckLength(length), func(o reserved.Owner, _ locker.Request) error { return o.Renew(ctx, length) })
+}
+
+// Release ends the reservation, and reports whether the owner had it. A step that is running keeps the
+// lock until the step ends.
+func (r *Reservation) Release(ctx context.Context) (released bool, err error) {
+	err = r.call(nil, func(o reserved.Owner, _ locker.Request) (err error) {
+		released, err = o.Release(ctx)
+		return err
+	})
+	return released, err
+}
+
+// call checks the arguments of a method, and then calls f.
+func (r *Reservation) call(wrongLength error, f func(reserved.Owner, locker.Request) error) error {
+	m := r.mutex
+	if m.wrong != nil {
+		return fmt.Errorf("conch: %w", m.wrong)
+	}
+	s := m.settings([]Option{WithOwner(r.owner)})
+	if s.isJob() {
+		return lockError(m.name, errors.New("a reservation is not a job: give the job's options to a step"))
+	}
+	if err := cmp.Or(wrongLength, s.check()); err != nil {
+		return lockError(m.name, err)
+	}
+	return lockError(m.name, f(m.ownerOf(&s), s.Request))
+}
+
+// reservationSettings is what WithLease and WithOwner set.
+type reservationSettings struct {
+	lease *time.Duration
+	owner *string
+}
+
+func (s reservationSettings) reserves() bool { return s.lease != nil || s.owner != nil }
+
+func (s *settings) checkReservation() error {
+	switch {
+	case !s.reserves():
+		return nil
+	case !s.Share.Whole():
+		return errors.New("a long lease or an owner needs the whole lock: use a Mutex")
+	case s.lease == nil:
+		_, err := reservation.OwnerName(*s.owner)
+		return err
+	case s.owner != nil:
+		return errors.New("WithLease does not apply to an owner, whose reservation already outlasts outages")
+	case s.Leads:
+		return errors.New("a leader cannot have a long lease, because nobody could take over before the lease ends")
+	}
+	return reservation.CheckLength(*s.lease)
+}
+
+func (m *Mutex) agent() *reserved.Agent { return m.from.(reserved.Source).Agent() }
+
+// ownerOf returns the owner of checked settings.
+func (m *Mutex) ownerOf(s *settings) reserved.Owner {
+	name, _ := reservation.OwnerName(*s.owner)
+	return reserved.Owner{Agent: m.agent(), Lock: m.name, Name: name}
+}
+
+// take asks the source for the kind of hold that checked settings describe. If check is not nil, it is
+// called with the lock held, and its error gives the lock back.
+func (m *Mutex) take(ctx context.Context, s *settings, check func(context.Context, locker.Hold) error) (h locker.Hold, err error) {
+	switch {
+	case s.lease != nil:
+		return m.agent().Lock(ctx, m.name, s.Request, reserved.Lease{Length: *s.lease, Check: check, Warn: s.warn})
+	case s.owner != nil:
+		h, err = m.ownerOf(s).Step(ctx, s.Request)
+	default:
+		h, err = m.from.Acquire(ctx, m.name, s.Request)
+	}
+	if err == nil && check != nil {
+		if err = check(ctx, h); err != nil {
+			_ = h.Release() // Whether it was lost by now makes no difference.
+		}
+	}
+	return h, err
+}
