@@ -41,8 +41,9 @@ func lockError(lock string, err error) error {
 }
 
 // ErrSelfDeadlock means that a call has asked for a lock with the context of a hold of that
-// same lock, so it would have waited for itself. A job (see Once) also gets it if its program was
-// started by conch lock --rerun for the same lock.
+// same lock, so it would have waited for itself. A call also gets it if its program was started by a
+// job of conch lock that holds the lock. If the hold is that of a job (see Once), the error never wraps
+// ErrTaken.
 var ErrSelfDeadlock = errors.New("the caller holds it already, and would wait for itself: unlock it first")
 
 // Errors of Hold.Note, Hold.SetNote, Hold.Complete, Once and Every, to compare with errors.Is.

@@ -129,18 +129,21 @@ func scopeOf(ctx context.Context) *scope {
 	return s
 }
 
-// heldWithin reports whether ctx belongs to work under a hold of m that still lasts.
+// heldWithin returns the hold of m to whose work ctx belongs, or nil if none still lasts.
 // Detached work does not count, because it may outlive the hold.
-func (m *Mutex) heldWithin(ctx context.Context) bool {
+func (m *Mutex) heldWithin(ctx context.Context) *Hold {
 	if ctx.Done() == nil {
-		return false
+		return nil
 	}
 	for s := scopeOf(ctx); s != nil; s = scopeOf(s.parent) {
 		if held := s.hold.mutex; held.from == m.from && held.name == m.name && s.hold.inner.Err() == nil {
-			return detachments(ctx) <= detachments(s.parent)
+			if detachments(ctx) > detachments(s.parent) {
+				return nil
+			}
+			return s.hold
 		}
 	}
-	return false
+	return nil
 }
 
 // detachments counts the calls of context.WithoutCancel that led to ctx. Package context

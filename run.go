@@ -14,7 +14,6 @@ import (
 
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/memo"
-	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/view"
@@ -65,9 +64,6 @@ func newRun(lock string, o *settings) *run {
 func (m *Mutex) acquireForRun(ctx context.Context, o settings) (*Hold, error) {
 	if o.started.IsZero() { // A caller that waits into the next period must not repeat what was done in its own.
 		o.started = time.Now()
-	}
-	if err := m.checkNotRerun(ctx); err != nil {
-		return nil, err
 	}
 	for {
 		h := &Hold{mutex: m}
@@ -262,25 +258,4 @@ func (h *Hold) finish(ctx context.Context, err error) error {
 	}
 	_ = h.Fail(h.Context(), err) // Without a record, the run counts as a failure all the same.
 	return err
-}
-
-// checkNotRerun returns ErrSelfDeadlock if conch lock --rerun has started this program, and still
-// holds the lock. A daemon keeps its environment for longer than that, so the peers are asked.
-//
-// The error is not ErrTaken, because a program that tries a job's lock takes that for a run on another
-// machine. It would exit with 0, and the rerun would record a success.
-func (m *Mutex) checkNotRerun(ctx context.Context) error {
-	token, lock, _ := strings.Cut(os.Getenv(period.RerunEnv), " ")
-	peers, ok := m.from.(interface {
-		Look(ctx context.Context, lock string) (view.View, error)
-	})
-	if lock != m.name || !ok {
-		return nil
-	}
-	v, _ := peers.Look(ctx, lock) // Without a view, the caller waits as any other does.
-	if h := v.Lock(lock).Holder; h == nil || strconv.FormatUint(h.Token, 10) != token {
-		return nil
-	}
-	return fault.Errorf(ErrSelfDeadlock, "it is held by conch lock --rerun, which has started this program: "+
-		"the program takes the lock itself, so start the program directly")
 }

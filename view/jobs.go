@@ -27,3 +27,9 @@ type Restored struct {
 	// Busy lists the locks that lack something, and were held by others for too long.
 	Busy []string `json:"busy"`
 }
+
+// Paused describes a job whose pause has just been stored.
+type Paused struct {
+	Known bool `json:"known"` // The lock has a record of a run. If not, the name may be misspelled.
+	Held  bool `json:"held"`  // Somebody held the lock, so a run may still go on.
+}

@@ -24,7 +24,10 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"the context of Run outlives the hold", "TestSuite/contexts_end", "../../Hold.Run", "defer h.inner.Tie(cancel)()", ""},
 	{"the context of LockAll outlives a hold", "TestSuite/contexts_end", "../../Holds.add", "h.cancel(cause)", ""},
 	{"Run works under a lost hold", "TestSuite/run_after", "../../Hold.Run", "err := h.inner.Err(); err != nil", "err := h.inner.Err(); false"},
-	{"a leader waits for itself", "LeadInsideLead", "../../Mutex.acquire", "m.heldWithin(ctx)", "false"},
+	{"a leader waits for itself", "LeadInsideLead", "../../Mutex.acquire", "outer != nil", "false"},
+	{"a job's lock is taken for its own function", "LockInsideJob", "../../Mutex.acquire", "try && outer.run == nil", "try"},
+	{"a job's lock is taken for its own program", "LockInsideJob", "../../Mutex.acquireOutsideJob", "(outer.inside || s.Try)", "outer.inside"},
+	{"only a view tells of the job around", "LockInsideJob", "../../Mutex.acquireOutsideJob", "err != nil && outer.inside", "false"},
 	{"a panic keeps the lead", "LeadPanics", "../../Hold.do", "defer func() { unlocked = h.Unlock() }()", ""},
 }
 
@@ -41,6 +44,10 @@ func TestMistakes(t *testing.T) {
 // recordMistakes are rules of listings, backups and restores, likewise.
 var recordMistakes = []struct{ what, tests, in, old, new string }{
 	{"a job that has just run is pruned", "PruneJudgesAgain", "../peer/records/Cluster.prune", "case !p.selects(m):", "case false:"},
+	{"a pause waits behind the starts", "PauseOvertakes", "../peer/records/Cluster.throughHolder", `h.Share == ""`, "false"},
+	{"a pause does not wait for the run", "PauseOvertakes", "../peer/records/Cluster.pause", "r.Held && e.NoWait", "r.Held"},
+	{"a pause that has failed counts as stored", "StorePause", "../peer/records/Cluster.pause", "err == nil || !first.Held", "err == nil"},
+	{"a run that nobody sees is running", "JobThatDies", "../peer/records/listing.running", "l.markUnknown(lock)", ""},
 	{"a paused job is pruned", "PruneJobs", "../jobs/memo/Memo.Idle", "m.pause(now) != nil ||", ""},
 	{"a backup need not be complete", "JobsAreListed", "../peer/records/scan.advance", "!s.Node.Covers(pages)", "false"},
 	{"a voter's own memos are the newest", "JobsAreListed", "../peer/records/scan.page", "return m.Number > newest[m.Lock].Number }", "return newest[m.Lock].Number == 0 && false }"},

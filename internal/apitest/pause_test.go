@@ -3,6 +3,7 @@ package apitest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -45,7 +46,7 @@ func TestPauseAndResume(t *testing.T) {
 		hold := holdOf(t, c.Peer("b").Mutex("job").With(conch.Once("1")))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := k.PauseJob(ctx, "job", 0, 0, operator); !errors.Is(err, conch.ErrNotAcquired) {
+		if _, err := k.PauseJob(ctx, "job", 0, 0, operator); !errors.Is(err, conch.ErrNotAcquired) || !strings.Contains(err.Error(), "the pause stands") {
 			t.Errorf("while the job runs: %v", err)
 		}
 		if known, err := k.PauseJob(t.Context(), "job", hold.Token(), time.Hour, conch.Request{By: "the job", Reason: "no paper"}); !known || err != nil {
@@ -62,6 +63,76 @@ func TestPauseAndResume(t *testing.T) {
 		if found, err := k.ResumeJob(t.Context(), "job", 0, operator); !found || err != nil || !runs(t, k, "job", "2") {
 			t.Errorf("resumed: %t, %v", found, err)
 		}
+	})
+}
+
+// A pause overtakes the starts that wait, however the run ends. PauseJob returns only after that end.
+func TestPauseOvertakesStarts(t *testing.T) {
+	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+		for i, end := range []func(*conch.Hold) error{
+			func(h *conch.Hold) error { return h.Complete(t.Context()) },
+			func(h *conch.Hold) error { return h.Fail(t.Context(), exitError(2)) },
+			func(*conch.Hold) error { return nil },
+		} {
+			for j, at := range []conch.Locks{c.Peer("b"), c.Client("b")} {
+				name := fmt.Sprint("job", i, j)
+				hold := holdOf(t, at.Mutex(name), conch.Once("1"))
+				start, pause := make(chan error, 1), make(chan error, 1)
+				go func() { start <- c.Peer("c").Mutex(name).Do(t.Context(), succeed, conch.Once("2")) }()
+				<-time.After(time.Second)
+				go func() {
+					_, err := k.PauseJob(t.Context(), name, 0, 0, operator)
+					pause <- err
+				}()
+				if <-time.After(time.Second); len(pause) > 0 {
+					t.Error("PauseJob has returned during the run")
+				}
+				if err := errors.Join(end(hold), hold.Unlock(), <-pause); err != nil {
+					t.Fatal(err)
+				}
+				if err := <-start; !errors.Is(err, conch.ErrPaused) {
+					t.Errorf("the start that waited: %v", err)
+				}
+				if list, _ := jobsOf(t, k, name); list.Jobs[0].Unchecked != nil {
+					t.Error("the run is said to have ignored the pause")
+				}
+			}
+		}
+	})
+}
+
+// StorePause waits only for a holder that cannot store the pause, and then uses the next one.
+func TestStorePause(t *testing.T) {
+	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+		store := func(name string, wait time.Duration) (view.Paused, error) {
+			ctx, cancel := context.WithTimeout(t.Context(), wait)
+			defer cancel()
+			return k.StorePause(ctx, name, conch.Pausing{}, operator)
+		}
+		if got, err := store("free", time.Minute); err != nil || got.Held || got.Known {
+			t.Errorf("a free lock: %+v, %v", got, err)
+		}
+		if _, err := c.Peer("c").RWMutex("shared").RLock(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		holdOf(t, c.Peer("c").Mutex("silent"), conch.Once("1"))
+		next := make(chan *conch.Hold, 1)
+		go func() { next <- holdOf(t, c.Peer("b").Mutex("silent"), conch.Once("1")) }()
+		for _, name := range []string{"shared", "silent"} {
+			if name == "silent" {
+				c.Crash("c")
+			}
+			if _, err := store(name, time.Second); !errors.Is(err, conch.ErrNotAcquired) || strings.Contains(err.Error(), "stands") {
+				t.Errorf("a %s holder: %v", name, err)
+			}
+		}
+		if got, err := store("silent", time.Minute); err != nil || !got.Held || !got.Known {
+			t.Errorf("through the next holder: %+v, %v", got, err)
+		}
+		if err := (<-next).Unlock(); err != nil {
+			t.Fatal(err)
+		}
+		wantSkip(t, k.Mutex("silent"), "1", conch.ErrPaused)
 	})
 }
 

@@ -26,6 +26,7 @@ type editor interface {
 	History(context.Context, string) (view.History, error)
 	Forget(context.Context, string, conch.Token, string, conch.Request) (bool, error)
 	PauseJob(context.Context, string, conch.Token, time.Duration, conch.Request) (bool, error)
+	StorePause(context.Context, string, conch.Pausing, conch.Request) (view.Paused, error)
 	ResumeJob(context.Context, string, conch.Token, conch.Request) (bool, error)
 	Note(context.Context, string, conch.Token) ([]byte, error)
 	SetNote(context.Context, string, conch.Token, []byte, conch.Request) error

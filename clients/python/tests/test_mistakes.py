@@ -26,6 +26,8 @@ MISTAKES = [
     ("whose_task_was_cancelled", "_executor", "if future.cancelled():", "if False:"),
     ("locks_that_are_in_use", "_executor", "if future.cancelled():", "if True:"),
     ("without_a_reference", "_base", "tenure.run = self, run", "tenure.run = None, run"),
+    ("a_block_cannot_take", "_base", "block = _nested.caller()", "block = None"),
+    ("has_left_its_job", "_nested", " or tries else", " else"),
     ("an_old_answer", "_failover", "if e.call <= h.since:", "if False:"),
     ("it_replays", "_failover", 'e.kind == "let-go" and e.move == h.move', 'e.kind == "let-go"'),
     ("before_the_next_keep_alive", "_session", "await self._say_farewells(link)", "pass"),

@@ -2,59 +2,123 @@ package ask
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/text/age"
 	"github.com/conchlock/conch/internal/text/words"
+	"github.com/conchlock/conch/view"
 )
+
+// pauseOptions are the flags of conch jobs pause.
+type pauseOptions struct {
+	editOptions
+	length time.Duration
+	noWait bool
+}
 
 // pauseCommand returns conch jobs pause.
 func pauseCommand() *cobra.Command {
-	var o editOptions
-	var length time.Duration
+	var o pauseOptions
 	cmd := &cobra.Command{
 		Use:   "pause NAME",
 		Short: "Make every machine skip the starts of a job",
 		Long: "Make every machine skip the starts of a job, until conch jobs resume, or for the time given\n" +
 			"with --for. A run that has begun goes on. A skipped start exits with 0 if the job has\n" +
 			"--schedule or --every, and with 73 if it has --once. conch lock --rerun still runs the job.\n\n" +
-			"A paused job raises no alarm. Without --for, conch jobs warns of the pause after seven days.\n\n" + editHelp,
-		Example: "  conch jobs pause export --for 2h --reason 'the database is being moved'",
+			"A paused job raises no alarm. Without --for, conch jobs warns of the pause after seven days.\n\n" +
+			"If the job is running, the pause is stored at once, and the command then waits for the run to\n" +
+			"end. If that wait times out, the pause stands. To stop a job everywhere, pause it with\n" +
+			"--no-wait, and then end its run with conch unlock --force.\n\n" + editHelp,
+		Example: "  conch jobs pause export --for 2h --reason 'the database is being moved'\n" +
+			"  conch jobs pause export --no-wait && conch unlock export --force --reason 'it does harm'",
 		Args: cobra.MatchAll(exit.Args("a job"), o.check, func(cmd *cobra.Command, _ []string) error {
-			if cmd.Flags().Changed("for") && (length < time.Second || length > period.Longest) {
-				return fmt.Errorf("--for %s is out of range: use 1s to 366 days, or omit it to pause the job until you resume it", length)
+			if cmd.Flags().Changed("for") && (o.length < time.Second || o.length > period.Longest) {
+				return fmt.Errorf("--for %s is out of range: use 1s to 366 days, or omit it to pause the job until you resume it", o.length)
 			}
 			return nil
 		}),
-		RunE: o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
-			known, err := c.PauseJob(ctx, o.lock, o.token, length, o.request)
-			if err != nil {
-				return err
-			}
-			if !known {
-				exit.Warn(cmd, "no job named %q has run yet: check the name with conch jobs", o.lock)
-			}
-			limit := ""
-			if length != 0 {
-				limit = " for " + age.Exact(length)
-			}
-			return exit.Result(cmd, map[string]any{"lock": o.lock, "known": known}, "%s is paused%s. To resume it: conch jobs resume %s\n", o.lock, limit, words.ForShell(o.lock))
-		}),
+		RunE: o.running(o.pause),
 	}
 	o.add(cmd)
 	o.addAuthor(cmd)
-	cmd.Flags().DurationVar(&length, "for", 0, "end the pause after this time, such as 2h (default: when the job is resumed)")
+	cmd.Flags().DurationVar(&o.length, "for", 0, "end the pause after this time, such as 2h (default: when the job is resumed)")
+	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "exit as soon as the pause is stored, even if the job is running")
 	cmd.Flag("reason").Usage = "the reason, shown with the job and recorded in the audit log"
 	cmd.Flag("by").Usage = "your name, shown with the job and recorded in the audit log (default: user and machine)"
 	exit.AddJSON(cmd, "lock, and known, which is false if the job has never run")
 	return o.orPrefix(cmd)
+}
+
+func (o *pauseOptions) pause(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+	paused, err := o.store(ctx, cmd, c)
+	if err != nil {
+		return err
+	}
+	if !paused.Known {
+		exit.Warn(cmd, "no job named %q has run yet: check the name with conch jobs", o.lock)
+	}
+	if paused.Held && !o.noWait {
+		if err := o.awaitRun(ctx, cmd, c); err != nil {
+			return err
+		}
+	}
+	limit := ""
+	if o.length != 0 {
+		limit = " for " + age.Exact(o.length)
+	}
+	if paused.Held && o.noWait {
+		limit += ", but its current run goes on"
+	}
+	return exit.Result(cmd, map[string]any{"lock": o.lock, "known": paused.Known}, "%s is paused%s. To resume it: conch jobs resume %s\n", o.lock, limit, words.ForShell(o.lock))
+}
+
+// storeTime is how long a pause may take before the user hears that it is not stored yet.
+const storeTime = 2 * time.Second
+
+// store returns when the pause is stored.
+func (o *pauseOptions) store(ctx context.Context, cmd *cobra.Command, c *client.Client) (paused view.Paused, err error) {
+	if o.token != 0 {
+		paused.Known, err = c.PauseJob(ctx, o.lock, o.token, o.length, o.request)
+		return paused, err
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		paused, err = c.StorePause(ctx, o.lock, conch.Pausing{Length: o.length}, o.request)
+	}()
+	select {
+	case <-done:
+	case <-time.After(storeTime):
+		exit.Warn(cmd, "nothing is stored yet, so the job can still start. The pause is waiting for the lock; conch why %s shows the cause", words.ForShell(o.lock))
+		<-done
+	}
+	return paused, err
+}
+
+// awaitRun waits until the run that was in progress when the pause was stored has ended.
+func (o *pauseOptions) awaitRun(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+	cmd.PrintErrf("The pause of %s is stored, so no further run begins. Waiting for the current run to end.\n"+
+		"To end it now: conch unlock %s --force --reason TEXT\n", o.lock, words.ForShell(o.lock))
+	_, err := c.PauseJob(ctx, o.lock, 0, o.length, o.request)
+	switch {
+	case err == nil:
+		return nil
+	case cmd.Context().Err() != nil:
+		return exit.Interrupted(cmd.Context(), errors.New("interrupted; the pause stands"))
+	case errors.Is(err, conch.ErrNotAcquired) || ctx.Err() != nil:
+		return exit.With(exit.NotAcquired, fmt.Errorf("the pause of %s stands, but its run has not ended within %s", o.lock, o.wait))
+	}
+	exit.Warn(cmd, "the pause of %s stands, but the wait for its run has failed", o.lock)
+	return err
 }
 
 // resumeCommand returns conch jobs resume.
@@ -94,7 +158,7 @@ func (o *editOptions) orPrefix(cmd *cobra.Command) *cobra.Command {
 	cmd.Flag("check").Hidden = true
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
-		case len(args) == 0 && !slices.ContainsFunc([]string{"for", "reason", "by", "wait"}, cmd.Flags().Changed):
+		case len(args) == 0 && !slices.ContainsFunc([]string{"for", "reason", "by", "wait", "no-wait"}, cmd.Flags().Changed):
 			return nil
 		case list.check:
 			return fmt.Errorf("--check is a flag of conch jobs, not of %s", cmd.CommandPath())

@@ -32,7 +32,7 @@ func environment(hold *held, rerun bool) []string {
 		settings.WithLines(settings.HeldByEnv, around),
 	}
 	if key := hold.Key(); key != "" {
-		env = append(env, keyEnv+"="+key)
+		env = append(env, keyEnv+"="+key, settings.WithLines(period.JobsEnv, around))
 	}
 	if rerun {
 		env = append(env, fmt.Sprintf("%s=%d %s", period.RerunEnv, hold.Token(), hold.Lock()))
@@ -74,20 +74,6 @@ func heldAround(l *view.Lock) (a around) {
 		}
 	}
 	return a
-}
-
-// inRerunOf reports whether conch lock --rerun holds a lock until this process has ended. Such a
-// process can never get that lock.
-func inRerunOf(name string) bool {
-	rerun := os.Getenv(period.RerunEnv)
-	if _, lock, _ := strings.Cut(rerun, " "); lock != name {
-		return false
-	}
-	return slices.ContainsFunc(strings.Split(os.Getenv(settings.HeldByEnv), "\n"), func(line string) bool {
-		pid, hold, _ := strings.Cut(line, " ")
-		process, _ := strconv.Atoi(pid)
-		return hold == rerun && process > 0 && command.Inside(process)
-	})
 }
 
 // shareOf reads the share of a holder or waiter. An empty one is the whole lock.

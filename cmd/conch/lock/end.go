@@ -24,10 +24,8 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	switch {
 	case ctx.Err() != nil:
 		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
-	case inRerunOf(name): // The library notices that only for a job, and only if it gets a view in time.
-		return exit.With(exit.NotAcquired, fmt.Errorf("lock %q: %w; start the program directly, without --rerun", name, errItself))
 	case errors.Is(err, errItself):
-	case errors.Is(err, conch.ErrSelfDeadlock): // With --code-not-acquired 0, the rerun around would succeed.
+	case errors.Is(err, conch.ErrSelfDeadlock): // With --code-not-acquired 0, the job around would succeed.
 		return exit.With(exit.NotAcquired, text)
 	case errors.Is(err, conch.ErrNoJob):
 		return exit.With(exit.NotAcquired, fmt.Errorf("%w; conch jobs lists the names of the jobs", text))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // step is a command line, with its exit code and a part of each stream. An empty part stands for an
@@ -24,6 +25,11 @@ type step struct {
 func follow(t *testing.T, steps ...step) {
 	t.Helper()
 	_, addr := conchtest.Alone(t)
+	followAt(t, addr, steps...)
+}
+
+func followAt(t *testing.T, addr string, steps ...step) {
+	t.Helper()
 	has := func(text, want string) bool { return strings.Contains(text, want) && (text == "") == (want == "") }
 	for _, s := range steps {
 		p := conchtest.Start(t, addr, strings.Fields(s.line)...)
@@ -135,5 +141,51 @@ func TestRerunAroundTheJobItself(t *testing.T) {
 		step{"jobs --check", exit.False, "failed 2 times", "x failed 2 times"},
 		step{rerun + " lock x --try -E 0 -- echo ran", exit.NotAcquired, "", "start the program directly"},
 		step{rerun + " lock y --once k -- echo ran", exit.OK, "ran", ""},
+	)
+}
+
+// A script that guards itself with the lock of its job makes the job fail.
+func TestJobAroundItsOwnLock(t *testing.T) {
+	t.Parallel()
+	job := "lock x --and y --once k -- " + os.Args[0]
+	follow(t,
+		step{job + " lock x -n -E 0 -- echo ran", exit.NotAcquired, "", "held by the job that has started"},
+		step{job + " lock x -E 0 -- echo ran", exit.NotAcquired, "", "held by the job that has started"},
+		step{job + " lock z --and y -n -E 0 -- echo ran", exit.NotAcquired, "", "held by the job that has started"},
+		step{"jobs --check", exit.False, "failed 3 times", "x failed 3 times"},
+	)
+}
+
+// The commands in the advice work for a key that is not the latest one.
+func TestKeyWithoutAttempts(t *testing.T) {
+	t.Parallel()
+	follow(t,
+		step{"jobs --runs", exit.Misused, "", "name a job"},
+		step{"jobs x --runs", exit.False, "", `no job is named "x"`},
+		step{"lock x --once a --attempts 1 --label web2 -- false", 1, "", ""},
+		step{"lock x --once -b --attempts 1 --label web2 -- false", 1, "", ""},
+		step{"lock x --once c --attempts 1 -- true", exit.OK, "", ""},
+		step{"jobs x --runs", exit.OK, "succeeded\nkeys without attempts left: a -b\n", ""},
+		step{"jobs x --runs --json", exit.OK, `"machine": "web2"`, ""},
+		step{"jobs --check", exit.False, "  failed  ", "conch jobs forget x -- -b"},
+		step{"jobs forget x -- -b", exit.OK, "forgotten", ""},
+		step{"jobs --check", exit.False, "  failed  ", "conch lock x --once a --rerun -- COMMAND"},
+		step{"lock x --once a --rerun -- echo ran", exit.OK, "ran", ""},
+		step{"jobs --check", exit.OK, "  ok  ", ""},
+	)
+}
+
+// The command says whether the pause is stored while it waits for the lock.
+func TestPauseOfAHeldLock(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	nextEvent(t, startHold(t, addr, "x", "--once", "k"), "acquired")
+	nextEvent(t, startHold(t, addr, "y", "--shared"), "acquired")
+	followAt(t, addr,
+		step{"jobs pause x --wait 3s --by alice", exit.NotAcquired, "", "the pause of x stands"},
+		step{"jobs", exit.OK, "paused by alice, running", ""},
+		step{"jobs pause x --no-wait", exit.OK, "x is paused, but its current run goes on", ""},
+		step{"jobs pause y --wait 4s", exit.NotAcquired, "", "nothing is stored yet"},
 	)
 }

@@ -60,3 +60,43 @@ func TestUnknownJobs(t *testing.T) {
 		}
 	}
 }
+
+func TestTimesInTheTableOfJobs(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	next, began := now.Add(time.Hour), now.Add(-3*time.Hour)
+	for i, c := range []struct {
+		job  view.Job
+		want string
+	}{
+		{view.Job{Next: next, Pause: &view.Pause{}}, "- 0 -"},
+		{view.Job{Next: next, Pause: &view.Pause{Until: next.Add(1)}}, "- 0 -"},
+		{view.Job{Next: next, Pause: &view.Pause{Until: next}}, "in 1h0m 0 -"},
+		{view.Job{Failure: &view.Failure{Run: view.Run{At: began, Took: time.Hour}}}, "- - 2h0m ago"},
+		{view.Job{Failure: &view.Failure{Run: view.Run{At: began}}}, "- - began 3h0m ago"},
+	} {
+		var table strings.Builder
+		err := Jobs(&table, &view.Jobs{At: now, Jobs: []view.Job{c.job}})
+		if err != nil || !strings.HasSuffix(strings.Join(strings.Fields(table.String()), " "), "BY - "+c.want+" - - -") {
+			t.Errorf("case %d: %v; want %q in:\n%s", i, err, c.want, &table)
+		}
+	}
+}
+
+func TestTableOfRuns(t *testing.T) {
+	t.Parallel()
+	at := time.Date(2027, 1, 8, 2, 0, 0, 0, time.UTC)
+	var table strings.Builder
+	err := History(&table, &view.History{At: at.In(time.FixedZone("CET", 3600)), Job: new(view.Job), Exhausted: []string{"a b", "c"}, Runs: []view.Entry{
+		{Run: view.Run{Key: "1", At: at}, Result: view.NoSuccess, Count: 2, Last: at.Add(time.Hour)},
+		{Run: view.Run{Key: "3", At: at, Took: 2 * time.Second}, Machine: "web1", Result: view.RunFailed, Count: 2, Error: "no paper"},
+	}})
+	const want = `KEY  START                    TOOK  MACHINE  RESULT
+1    2027-01-08 03:00:00 CET  -     -        no success for 2 scheduled times, up to 2027-01-08 04:00:00 CET
+3    2027-01-08 03:00:00 CET  2s    web1     failed (the last of 2 in a row): no paper
+keys without attempts left: 'a b' c
+`
+	if err != nil || table.String() != want {
+		t.Errorf("%v\n%s", err, &table)
+	}
+}

@@ -94,7 +94,7 @@ func runName(key string) string {
 func listed(done Run, program string) Verdict {
 	v := Verdict{Done: fmt.Sprintf("%s succeeded at %s, by %s", runName(done.Key), done.At.Format(time.RFC3339), done.By)}
 	if !sameProgram(done.Program, program) {
-		v.Warnings = []string{fmt.Sprintf("%q is not run, because another program, %q, has done %s: give each job a lock of its own", program, done.Program, done.Key)}
+		v.Warnings = []string{fmt.Sprintf("%q is not run, because another program, %q, has done %s. If both are the same job, give it the same --program on all machines. Otherwise give each job a lock of its own", program, done.Program, done.Key)}
 	}
 	return v
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/conchlock/conch/internal/text/age"
 )
 
 // startWarnings says what is wrong with the clock or the schedule of a start that has got a verdict.
@@ -15,21 +17,36 @@ func (m *Memo) startWarnings(s Start, v Verdict) []string {
 	if !s.Rerun && (v.Runs() || v.Done != "") { // Otherwise its time makes no difference.
 		warnings = append(warnings, m.misfit(s, v.Runs()))
 	}
+	if !s.Rerun && v.Runs() {
+		warnings = append(warnings, lateWarning(s))
+	}
 	return slices.DeleteFunc(warnings, func(text string) bool { return text == "" })
+}
+
+// lateWarning is about a start that has waited until its period was over. A command that goes by the
+// clock then does the work of a later period.
+func lateWarning(s Start) string {
+	now := s.At.Add(s.Ahead)
+	if now.Before(s.Schedule.For(s.Started).End()) {
+		return ""
+	}
+	return fmt.Sprintf("%s begins %s after its start, when its period is already over; to drop such starts, give a --wait that is shorter than the period",
+		runName(s.Key), age.Format(now.Sub(s.Started)))
 }
 
 func (m *Memo) clockWarning(s Start) string {
 	const advice = "so the job may run at the wrong time, or be skipped: synchronize the clocks, for example with NTP"
 	// A client on another machine reports when it was started, which cannot be after now.
-	ahead := m.ClockAhead + max(0, s.Started.Sub(s.At))
+	now := s.At.Add(s.Ahead)
+	ahead := m.ClockAhead + s.Ahead + max(0, s.Started.Sub(now))
 	switch last := m.newest(); {
 	case ahead > ClockTolerance:
 		return fmt.Sprintf("this machine's clock is %s ahead of the cluster's, %s", ahead.Round(time.Second), advice)
 	case ahead < -ClockTolerance:
 		return fmt.Sprintf("this machine's clock is %s behind the cluster's, %s", -ahead.Round(time.Second), advice)
-	case last != nil && isFuture(last.GetAt().AsTime(), s.At):
+	case last != nil && isFuture(last.GetAt().AsTime(), now):
 		return fmt.Sprintf("the clock of %s, which did the last run, was at least %s ahead of this machine's, %s",
-			last.GetBy(), last.GetAt().AsTime().Sub(s.At).Round(time.Second), advice)
+			last.GetBy(), last.GetAt().AsTime().Sub(now).Round(time.Second), advice)
 	}
 	return ""
 }
@@ -86,7 +103,7 @@ func (m *Memo) skipWarning(s Start) string {
 	r, listed := m.success(s.Key)
 	switch {
 	case !listed:
-	case isEarly(s.Schedule.For(s.Started), r.At) && m.ClockAhead <= ClockTolerance:
+	case isEarly(s.Schedule.For(s.Started), r.At) && m.ClockAhead+s.Ahead <= ClockTolerance:
 		return fmt.Sprintf("this start is skipped, because %s ran %s too early, at %s, probably by a wrong clock: conch jobs forget lets it run again", r.By, r.Key, r.At.Format(time.RFC3339))
 	case s.Started.Sub(r.At) > ClockTolerance && s.Schedule.Collides(s.Started):
 		return fmt.Sprintf("this start is skipped, because a change of the clocks has put it into the same period as the previous one, %s: give the job its cron expression and time zone (--schedule and --zone)", r.Key)
@@ -100,7 +117,7 @@ func (m *Memo) skipWarning(s Start) string {
 // isExtra reports whether a start is one that its cron schedule does not name. The sign is that the
 // same machine has done the run before, and that the start is too late to be meant for that run.
 func (m *Memo) isExtra(s Start, done Run) bool {
-	own, since := decodeRun(encodeRun(s.Run)), m.ClusterTime(s.Started).Sub(done.At)
+	own, since := decodeRun(encodeRun(s.Run)), m.started(s).Sub(done.At)
 	if !s.Schedule.IsCron() || own.Host() != done.Host() || since < done.Took {
 		return false
 	}

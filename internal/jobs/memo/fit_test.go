@@ -1,6 +1,9 @@
 package memo_test
 
 import (
+	"encoding/json"
+	"errors"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -80,5 +83,30 @@ func TestOtherTimeZoneData(t *testing.T) {
 	l.try(hourly, repeated, 0)
 	if v := l.try(hourly, repeated.Add(time.Hour), 0); !v.Runs() || v.Warnings != nil {
 		t.Errorf("the hour that the clocks repeat: %+v", v)
+	}
+}
+
+// In each case, cron starts a daily job by the local time of its machine. The Python package runs the
+// same cases through a peer.
+func TestWarningsAboutStarts(t *testing.T) {
+	var cases []struct {
+		What, Zone, Warns     string
+		Offset, Ahead, Waited int // the machine's zone and clock, and its wait for the lock, in seconds
+	}
+	text, err := os.ReadFile("testdata/starts.json")
+	if err := errors.Join(err, json.Unmarshal(text, &cases)); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range cases {
+		l := newLock(t)
+		l.ClockAhead = time.Duration(c.Ahead) * time.Second
+		now := hours(3).Add(l.ClockAhead).In(time.FixedZone("", c.Offset))
+		started := now.Add(-time.Duration(c.Waited) * time.Second)
+		s := following(l.cron(started.Format("4 15 * * *"), c.Zone))
+		s.At, s.Started = now, started
+		v, err := l.CheckStart(s, 1)
+		if err != nil || !v.Runs() || len(v.Warnings) != min(1, len(c.Warns)) || c.Warns != "" && !warns(v, c.Warns) {
+			t.Errorf("%s: %+v, %v", c.What, v, err)
+		}
 	}
 }

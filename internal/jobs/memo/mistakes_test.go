@@ -27,6 +27,8 @@ func TestMistakes(t *testing.T) {
 		{"a repeated call uses two attempts", "Attempts", "Memo.withdraw", "c.Used--", ""},
 		{"a rerun uses up an attempt", "Rerun", "Memo.begin", "if !s.Rerun {", "if true {"},
 		{"a failed rerun makes a job fail that has succeeded", "Rerun", "Memo.begin", "a.After = nil", ""},
+		{"a key without attempts is hidden", "ExhaustedKey", "newCount", "!ok || !p", "ok && !p"},
+		{"a count without a key raises an alarm", "ExhaustedKey", "Memo.exhaustedKeys", "checkKey(key) != nil, ", ""},
 		{"a paused job runs", "Pause", "Memo.judge", "case pause != nil:", "case pause != nil && v.Done != \"\":"},
 		{"a restore lowers a count", "Restore", "Memo.restoreLimit", "max(own.GetUsed(), c.GetUsed())", "c.GetUsed()"},
 		{"the count of an earlier release is for no zone", "Attempts", "sameCount", `a.GetKey() == "" || `, ""},

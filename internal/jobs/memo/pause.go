@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/conchlock/conch/internal/jobs/period"
@@ -50,6 +51,14 @@ func (m *Memo) Resume(now time.Time) bool {
 	return paused
 }
 
+// KeepPause gives m the pause of the memo that it is to replace, unless it has a later one.
+func (m *Memo) KeepPause(stored *Memo) {
+	if p := stored.kept.GetPause(); p.GetSince().AsTime().After(m.kept.GetPause().GetSince().AsTime()) {
+		m.kept.Pause = proto.CloneOf(p)
+		m.shrink()
+	}
+}
+
 // pause returns the pause that is in force, or nil. Its beginning does not matter: whoever reads it
 // has got the lock after its author, whatever their clocks say.
 func (m *Memo) pause(now time.Time) *conchv1.Pause {
@@ -68,7 +77,11 @@ func (m *Memo) settle(now time.Time) {
 
 // endPause removes any pause. Its time is remembered, so that the skipped starts do not count as missed.
 func (m *Memo) endPause(at time.Time) {
-	if p := m.kept.GetPause(); p != nil && m.IsJob() {
+	switch p, past := m.kept.GetPause(), m.kept.GetPastPauses(); {
+	case p == nil || !m.IsJob():
+	case len(past) > 0 && proto.Equal(past[len(past)-1].GetUntil(), p.GetSince()): // It has replaced that pause.
+		past[len(past)-1].Until = timestamppb.New(at)
+	default:
 		m.addPastPauses(&conchv1.Span{Since: p.GetSince(), Until: timestamppb.New(at)})
 	}
 	m.kept.Pause = nil

@@ -34,7 +34,10 @@ type Start struct {
 	Schedule *period.Schedule
 	// Started is in the zone that the machine's scheduler follows.
 	Started time.Time
-	Grace   time.Duration // It applies to a cron schedule.
+	// Ahead is set if a peer judges the start for a client. At is then by the peer's clock, Started is by
+	// the client's, and the client's is ahead by this much.
+	Ahead time.Duration
+	Grace time.Duration // It applies to a cron schedule.
 
 	Attempts int // how many runs may begin for the key; 0 if the start sets no limit
 	// Rerun makes the run an extra attempt, whatever the pause and the limit are. With Force, the run
@@ -55,11 +58,16 @@ func (s Start) OwnKey() string {
 
 // ClusterTime converts a time of this machine's clock to that of the voters, if they are far apart.
 // Runs are recorded in this time, so that a wrong clock cannot move an alert.
-func (m *Memo) ClusterTime(t time.Time) time.Time {
-	if m.ClockAhead.Abs() <= ClockTolerance {
+func (m *Memo) ClusterTime(t time.Time) time.Time { return corrected(t, m.ClockAhead) }
+
+// started is ClusterTime for s.Started.
+func (m *Memo) started(s Start) time.Time { return corrected(s.Started, m.ClockAhead+s.Ahead) }
+
+func corrected(t time.Time, ahead time.Duration) time.Time {
+	if ahead.Abs() <= ClockTolerance {
 		return t
 	}
-	return t.Add(-m.ClockAhead)
+	return t.Add(-ahead)
 }
 
 // CheckStart returns the verdict on a start by the hold with this token.
@@ -160,7 +168,7 @@ func (m *Memo) SetSchedule(s Start) {
 		m.kept.Schedule.Grace = durationpb.New(s.Grace)
 	default:
 		expression, zone := s.Schedule.Source()
-		since := s.Schedule.For(m.ClusterTime(s.Started)).Start()
+		since := s.Schedule.For(m.started(s)).Start()
 		m.kept.Schedule = &conchv1.Schedule{Expression: expression, Zone: zone, Grace: durationpb.New(s.Grace), Since: timestamppb.New(since)}
 	}
 	m.shrink()

@@ -107,3 +107,20 @@ func TestStoredPause(t *testing.T) {
 		t.Errorf("it is written back as %x, %v", encoded, err)
 	}
 }
+
+func TestStoredExhaustedKey(t *testing.T) {
+	// The key "invoice 1" has used its only attempt. The first count has no key, as in commit a4e9634e.
+	for text, want := range map[string]view.JobState{
+		"5a100801120c0a0655cd62f7f45d10011801":                       view.JobOK,
+		"5a1b080112170a0655cd62f7f45d100118012209696e766f6963652031": view.JobFailed,
+	} {
+		l := newLock(t)
+		stored, err := hex.DecodeString(text)
+		l.must(err)
+		l.Memo, err = memo.Decode(stored)
+		l.must(err)
+		if j := l.job(friday()); j.State != want || l.try(once("invoice 1", 1), friday(), 0).Runs() {
+			t.Errorf("want %s and no further run: %+v", want, j)
+		}
+	}
+}

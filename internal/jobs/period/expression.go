@@ -89,15 +89,15 @@ func timeFields(text string) ([]string, error) {
 	if strings.HasPrefix(words[0], "@") {
 		want = 1
 	}
-	switch {
-	case strings.HasPrefix(words[0], "CRON_TZ="), strings.HasPrefix(words[0], "TZ="):
-		return nil, errors.New("the time zone is not part of the expression: give it separately")
+	switch zone := zoneAmong(words, want); {
+	case zone != "":
+		return nil, fmt.Errorf("the time zone is not part of the expression: give it separately, as in --zone %.60q", zone)
 	case words[0] == "@reboot":
 		return nil, errors.New("@reboot names no time, so machines cannot share its runs: write a time, " + example)
 	case words[0] == "@every":
 		return nil, errors.New(`cron does not know @every: write a step, such as "*/10 * * * *" for every 10 minutes`)
 	case len(words) > want && !isField(words[want]):
-		return nil, fmt.Errorf("this looks like a whole crontab line: give only its schedule, %.60q, without the user and the command", strings.Join(words[:want], " "))
+		return nil, fmt.Errorf("this looks like a whole crontab line: give only its schedule, %.60q, without the user and the command; a time zone goes into --zone", strings.Join(words[:want], " "))
 	case want == 5 && len(words) > want:
 		return nil, fmt.Errorf("a cron expression has 5 fields, not %d: minute, hour, day of the month, month and day of the week, %s; "+
 			"if yours is for Spring or Quartz, leave out the seconds at its start and any year at its end, write weekdays as names, and do without ?, L, W and #", len(words), example)
@@ -109,6 +109,25 @@ func timeFields(text string) ([]string, error) {
 		return expand(words[0])
 	}
 	return words, nil
+}
+
+// zoneAmong returns the time zone that other schedulers accept before or after the fields, or "".
+func zoneAmong(words []string, fields int) string {
+	for _, i := range []int{0, fields, fields + 1} { // A field for seconds may come first.
+		if i >= len(words) || i > fields && !isField(words[fields]) {
+			break
+		}
+		name, marked := strings.CutPrefix(strings.TrimPrefix(words[i], "CRON_"), "TZ=")
+		if marked {
+			return cmp.Or(name, "UTC")
+		}
+		if len(words) > fields {
+			if _, err := loadZone(name); err == nil {
+				return name
+			}
+		}
+	}
+	return ""
 }
 
 // isField reports whether a word may be a field for seconds, weekdays or years, which other

@@ -38,12 +38,14 @@ type Edit struct {
 
 	Length     time.Duration // of a pause; 0 if it has no end
 	By, Reason string        // of a pause; Cluster.Edit takes them from the author
+	NoWait     bool          // A pause without a token returns as soon as it is stored.
 }
 
 // Result is the answer to an Edit.
 type Result struct {
 	Note  []byte // ReadNote
 	Found bool   // There was something to forget, a job to pause, or a pause to end.
+	Held  bool   // With NoWait: the pause was stored through a holder.
 }
 
 // Check normalizes an edit, and returns what is wrong with it, or nil.
@@ -80,6 +82,8 @@ func (c *Cluster) Edit(ctx context.Context, e Edit, by audit.Author) (r Result, 
 		return r, err
 	case e.Kind == ReadNote:
 		return c.readNote(ctx, e.Lock)
+	case e.Kind == Pause:
+		return c.pause(ctx, e, by)
 	}
 	h, err := c.acquire(ctx, e.Lock, e.String(), by)
 	if err != nil {

@@ -112,6 +112,9 @@ func (l *locks) Remember(ctx context.Context, r *conchv1.RememberRequest) (*conc
 			if len(r.GetDigest()) > 0 && !bytes.Equal(r.GetDigest(), m.Digest()) && !bytes.Equal(next.Digest(), m.Digest()) {
 				return memo.ErrStale
 			}
+			if len(r.GetDigest()) == 0 { // The job may have been paused since the caller read the memo.
+				next.KeepPause(m)
+			}
 			m.Replace(next)
 			return nil
 		})

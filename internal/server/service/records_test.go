@@ -25,6 +25,7 @@ func TestRulesForRecords(t *testing.T) {
 	const by = `"author": {"by": "me"}`
 	calls := []struct{ name, body string }{
 		{"GetNote", `{"lock": "x"}`},
+		{"ListJobs", `{"prefix": "x", "history": true}`},
 		{"Backup", `{` + by + `}`},
 		{"PutNote", `{"lock": "x", "note": "YQ==", ` + by + `}`},
 		{"Forget", `{"lock": "x", "key": "2", ` + by + `}`},
@@ -34,10 +35,10 @@ func TestRulesForRecords(t *testing.T) {
 	}
 	for _, c := range []struct{ locks, may, allowed, listed string }{
 		{"y", "take", "", "y"},
-		{"x", "end", "GetNote", "x"},
-		{"x", "take", "GetNote PutNote Forget PauseJob ResumeJob", "x"},
-		{"*", "see", "GetNote Backup", "xy"},
-		{"*", "take", "GetNote Backup PutNote Forget PauseJob ResumeJob Restore", "xy"},
+		{"x", "end", "ListJobs GetNote", "x"},
+		{"x", "take", "ListJobs GetNote PutNote Forget PauseJob ResumeJob", "x"},
+		{"*", "see", "ListJobs GetNote Backup", "xy"},
+		{"*", "take", "ListJobs GetNote Backup PutNote Forget PauseJob ResumeJob Restore", "xy"},
 	} {
 		r.change(rule("program:report", c.locks, c.may))
 		for _, call := range calls {

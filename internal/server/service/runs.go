@@ -82,17 +82,38 @@ func readStart(r *conchv1.BeginRequest) (s memo.Start, err error) {
 		return memo.Start{}, invalid("force applies to a rerun, and rerun is missing")
 	}
 	said := cmp.Or(r.GetRun(), new(conchv1.Run))
-	if s.Started = time.Now(); said.GetAt() != nil {
-		s.Started = said.GetAt().AsTime().Local() // The client's cron most likely has the peer's zone.
-	}
-	if said.GetAt() != nil && said.GetAt().CheckValid() != nil {
-		return memo.Start{}, invalid("run: its time is out of range")
-	}
 	s.Run = memo.Run{Key: said.GetKey(), By: said.GetBy(), Program: said.GetProgram(), At: time.Now()}
+	if s.Started, s.Ahead, err = readClock(r, s.At); err != nil {
+		return memo.Start{}, err
+	}
 	if _, err := memo.Key(s.OwnKey()); err != nil && (s.OwnKey() != "" || !s.Rerun) {
 		return memo.Start{}, invalid("run: %v", err)
 	}
 	return s, nil
+}
+
+// readClock returns when the caller was started, in its time zone, and by how much its clock is ahead of
+// now. A caller that does not say so most likely has the peer's clock and zone.
+func readClock(r *conchv1.BeginRequest, now time.Time) (started time.Time, ahead time.Duration, err error) {
+	started, zone := now, time.Local
+	if t := r.GetNow(); t != nil {
+		if started = t.AsTime(); t.CheckValid() != nil || started.Sub(now).Abs() > 100*period.Longest {
+			return time.Time{}, 0, invalid("now is out of range: check the clock of this machine")
+		}
+		ahead = started.Sub(now)
+	}
+	if t := r.GetRun().GetAt(); t != nil {
+		if started = t.AsTime(); t.CheckValid() != nil {
+			return time.Time{}, 0, invalid("run: its time is out of range")
+		}
+	}
+	if d := r.GetUtcOffset(); d != nil {
+		if d.AsDuration().Abs() > 24*time.Hour {
+			return time.Time{}, 0, invalid("utc_offset is out of range: use at most 24 hours")
+		}
+		zone = time.FixedZone("", int(d.GetSeconds()))
+	}
+	return started.In(zone), ahead, nil
 }
 
 // Begin implements conchv1connect.LocksHandler.

@@ -17,10 +17,10 @@ func TestJobCalls(t *testing.T) {
 		defer r.end()
 		session := r.open(report)
 		r.as(report, "Locks/Acquire", fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x", "label": "web1"}`, session))
-		const daily = `"every": "day", "zone": "Asia/Tokyo", "offset": "10800s", "run": {"at": "1999-06-01T19:00:00Z", "program": %q}`
-		const weekdays = `"schedule": "0 3 * * 1-5", "zone": "Asia/Tokyo", "run": {"at": "1999-06-06T19:00:00Z"}, "grace": %q`
-		const monday = `"key":"1999-06-07T03:00+09:00/cron"`
-		const key = `"key":"1999-06-02T03:00/day/Asia/Tokyo"`
+		const daily = `"every": "day", "zone": "Asia/Tokyo", "offset": "10800s", "run": {"at": "1999-12-31T19:00:00Z", "program": %q}`
+		const weekdays = `"schedule": "0 3 * * 1-5", "zone": "Asia/Tokyo", "run": {"at": "1999-12-30T19:00:00Z"}, "grace": %q`
+		const friday = `"key":"1999-12-31T03:00+09:00/cron"`
+		const key = `"key":"2000-01-01T03:00/day/Asia/Tokyo"`
 		for _, c := range []struct{ call, fields, want string }{
 			{"Fail", `"error": "early"`, "has begun no run"},
 			{"Begin", `"run": {}`, "the key is empty"},
@@ -35,15 +35,18 @@ func TestJobCalls(t *testing.T) {
 			{"Begin", fmt.Sprintf(daily, "report"), "{" + key + "}"},
 			{"Complete", `"run": {` + key + `}`, "{}"},
 			{"Complete", `"run": {` + key + `}`, "{}"},
-			{"Begin", fmt.Sprintf(daily, "report"), `"done":"the run \"1999-06-02T03:00/day/Asia/Tokyo\" succeeded at `},
+			{"Begin", fmt.Sprintf(daily, "report"), `"done":"the run \"2000-01-01T03:00/day/Asia/Tokyo\" succeeded at `},
 			{"Begin", fmt.Sprintf(daily, "vacuum"), `another program, \"report\"`},
+			{"Begin", fmt.Sprintf(daily, "report #2"), "the same --program"},
+			{"Begin", `"every": "day", "utcOffset": "90000s"`, "utc_offset is out of range"},
+			{"Begin", `"every": "day", "now": "9999-01-01T00:00:00Z"`, "now is out of range"},
 			{"Begin", `"schedule": "0 25 * * *"`, `the hour \"25\" is invalid`},
 			{"Begin", `"schedule": "@daily", "every": "day"`, "use only one"},
 			{"Begin", `"every": "day", "grace": "60s"`, "schedule is missing"},
 			{"Begin", fmt.Sprintf(weekdays, "-1s"), "out of range"},
-			{"Begin", fmt.Sprintf(weekdays, "60s"), "{" + monday + "}"},
-			{"Complete", `"run": {` + monday + `}`, "{}"},
-			{"Begin", fmt.Sprintf(weekdays, "90s"), `"done":"the 03:00 run of 1999-06-07 succeeded`},
+			{"Begin", fmt.Sprintf(weekdays, "60s"), "{" + friday + "}"},
+			{"Complete", `"run": {` + friday + `}`, "{}"},
+			{"Begin", fmt.Sprintf(weekdays, "90s"), `"done":"the 03:00 run of 1999-12-31 succeeded`},
 			{"Recall", `"wait": "1s"`, `"schedule":{"expression":"0 3 * * 1-5","zone":"Asia/Tokyo","grace":"90s"`},
 			{"Begin", `"schedule": "@daily", "run": {"at": "2001-01-01T00:00:00Z"}`, "ahead of the cluster's"},
 		} {
@@ -117,6 +120,22 @@ func TestPausesAndAttemptsInCalls(t *testing.T) {
 			if w := r.as(report, c.call, body); !strings.Contains(strings.ReplaceAll(w.Body.String(), " ", ""), strings.ReplaceAll(c.want, " ", "")) {
 				t.Errorf("%s with %s: %s, want %s", c.call, c.fields, w.Body, c.want)
 			}
+		}
+	})
+}
+
+// A client that sends no digest writes back what it has read before the job was paused.
+func TestResultKeepsPause(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := obey(t, New(env.Open(join(t))), rule("anyone", "*", "take"))
+		defer r.end()
+		hold := fmt.Sprintf(`{"session": %q, "lock": "x", `, r.open(report))
+		r.as(report, "Locks/Acquire", hold+`"requestId": "1"}`)
+		r.as(report, "Records/PauseJob", `{"lock": "x", "noWait": true, "author": {"by": "alice"}}`)
+		r.as(report, "Locks/Remember", hold+`"token": "1", "memo": {"runs": [{"key": "result"}]}}`)
+		if got := r.as(report, "Locks/Recall", hold+`"token": "1"}`).Body.String(); !strings.Contains(got, "alice") || !strings.Contains(got, "result") {
+			t.Error(got)
 		}
 	})
 }

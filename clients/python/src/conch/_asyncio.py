@@ -267,7 +267,7 @@ class AsyncHold(BaseHold):
     async def __aenter__(self) -> AsyncHold:
         if self._is_lost():  # The block must not run.
             await self.release()
-        self.check()
+        self._enter_block()
         self._block = task = asyncio.current_task()
         if task and sys.version_info >= (3, 11):
             self._cancelling = task.cancelling()

@@ -12,11 +12,10 @@ import weakref
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import date
 
-from . import _address, _arguments, _credential, _loop, _secret
+from . import _address, _arguments, _credential, _loop, _nested, _secret
 from ._acquiring import acquire
 from ._arguments import Duration
-from ._calls import ask
-from ._client import DEFAULT_TTL, OPEN_TIME, Client, Settings
+from ._client import DEFAULT_TTL, Client, Settings
 from ._clock import now
 from ._errors import ConchError, Lost
 from ._grant import Asked
@@ -97,6 +96,7 @@ class BaseConch:
         self.closed = False
         self._settings, self._lazy = settings, lazy
         self._clients: dict[int, Client] = {}
+        self._jobs: weakref.WeakValueDictionary[str, Tenure] = weakref.WeakValueDictionary()
         self._closer: int | None = None  # It is the thread that has called close.
         # Every hold refers to its client, so a client is only collected when it holds nothing.
         # At exit, other threads or child processes may still work, so the leases must run out.
@@ -128,16 +128,20 @@ class BaseConch:
         if run and want["share"]:
             raise ValueError("a job needs the whole lock: omit shared and slots")
         client, end = self._client, math.inf if wait is None else now() + _arguments.wait_time(wait)
+        lock, tries = want["lock"], end <= now()
+        outer = self._jobs.get(_nested.normal(lock))
+        if outer and outer.block == _nested.caller() and not outer.has_ended():
+            raise ConchError(f"lock {lock!r}: the job around this call holds it already")
 
         async def take() -> Tenure:
-            if run:
-                await _check_not_rerun(client, want["lock"])
             while True:
-                tenure = await acquire(client, want, end)
+                async with _nested.outside_job(client, lock, tries, run is not None):
+                    tenure = await acquire(client, want, end)
                 tenure.owner, tenure.run = self, run
                 try:
                     if run:
                         await run.begin(tenure.memo, tenure.token, end)
+                        self._jobs[_nested.normal(lock)] = tenure
                     return tenure
                 except ConchError as error:
                     await tenure.release()
@@ -148,26 +152,6 @@ class BaseConch:
                     raise
 
         return take
-
-
-async def _check_not_rerun(client: Client, lock: str) -> None:
-    """Raise an error if `conch lock --rerun` has started this program, and still holds the lock.
-
-    A daemon keeps its environment for longer than that, so the peers are asked. The error is not
-    Taken, because the program would then exit with 0, and the rerun would record a success.
-    """
-    if not (rerun := os.environ.get("CONCH_RERUN")):
-        return
-    try:
-        answer = await ask(client, "Views/Get", OPEN_TIME, lock=lock)
-    except ConchError:  # Without a view, the caller waits as any other does.
-        return
-    for seen in answer.get("view", {}).get("locks", []):
-        if "holder" in seen and rerun == f"{seen['holder']['token']} {seen['name']}":
-            raise ConchError(
-                f"lock {lock!r}: it is held by conch lock --rerun, which has started this program:"
-                " the program takes the lock itself, so start the program directly"
-            )
 
 
 def _close_later(clients: dict[int, Client]) -> None:
@@ -225,6 +209,10 @@ class BaseHold:
     def key(self) -> str | None:
         """The key of the run, if the lock was acquired with once, every, schedule or rerun."""
         return self._tenure.run.key if self._tenure.run else None
+
+    def _enter_block(self) -> None:
+        self.check()
+        self._tenure.block = _nested.caller()
 
     def _judge_block(self, error: BaseException | None) -> str | None:
         """Return why the run has failed, given the exception that has ended its with block."""

@@ -188,7 +188,8 @@ class Conch(BaseConch):
             paused either way.
 
         Raises:
-            NotAcquired: The wait has timed out, for example because the job is running.
+            NotAcquired: The wait has timed out, for example because the job is running. The pause
+                is stored before that wait if it can be, and the error then says that it stands.
         """
         return _loop.run(_records.pausing(self._client, name, length, reason, token, wait))
 
@@ -355,7 +356,7 @@ class Hold(BaseHold):
     def __enter__(self) -> Hold:
         if self._is_lost():  # The block must not run.
             self.release()
-        self.check()
+        self._enter_block()
         return self
 
     def __exit__(

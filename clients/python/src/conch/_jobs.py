@@ -67,19 +67,29 @@ def run_of(
         return None
     if every is not None and not isinstance(every, str):
         every = f"{_arguments.seconds('every', every):.6f}s"
+    started = _local_time()
     run = {
         "key": None if once is None else _arguments.key(once),
         "by": _cut(label or default_label(), 80),
         "program": _cut(os.path.basename(sys.argv[0]) if sys.argv else "", 48),
         # A caller that waits into the next period must not repeat what was done in its own.
-        "at": datetime.datetime.now(datetime.timezone.utc).isoformat(),
+        "at": _timestamp(started),
     }
     zone = _arguments.zone_name(zone)
     request: Message = {"run": run, "every": every, "offset": _offset(at), "zone": zone}
     if schedule is not None:  # An older peer refuses fields that it does not know.
         request |= _cron_fields(schedule, grace)
+        request["utcOffset"] = f"{(started.utcoffset() or datetime.timedelta()).total_seconds()}s"
     request |= {"attempts": _limit(attempts), "rerun": bool(rerun), "force": bool(force)}
     return Run(request)
+
+
+def _local_time() -> datetime.datetime:
+    return datetime.datetime.now(datetime.timezone.utc).astimezone()
+
+
+def _timestamp(time: datetime.datetime) -> str:
+    return time.astimezone(datetime.timezone.utc).isoformat()
 
 
 def _limit(attempts: int | None) -> int | None:
@@ -133,7 +143,7 @@ class Run:
         """Record that the hold with the token has begun the run, or raise Skipped."""
         wait = min(max(end - now(), _MIN_BEGIN_WAIT), _MAX_BEGIN_WAIT)
         try:
-            answer = await memo.change("Begin", wait, lambda: {**self._request, "pausable": True})
+            answer = await memo.change("Begin", wait, self._fields)
         except ConchError as error:
             if error.name == NoJob.name:
                 raise NoJob(f"lock {memo.lock!r}: {error}") from None
@@ -147,6 +157,9 @@ class Run:
                 skip = kind(f"lock {memo.lock!r}: {text}{why}")
                 skip.key = self.key or None
                 raise skip
+
+    def _fields(self) -> Message:
+        return {**self._request, "pausable": True, "now": _timestamp(_local_time())}
 
     async def _begin_at_older_peer(self, memo: Memo, token: int, wait: float) -> Message:
         """Return the answer that a current peer would give, or raise an error if it is unknown."""

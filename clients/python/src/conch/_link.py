@@ -39,7 +39,17 @@ _NO_ROOM = "the peer has too many open files, and takes no more connections from
 _NO_ROOM_ALERT, _NO_ROOM_REASON = b"\x15\x03\x03\x00\x02\x02\x5a", "TLSV1_ALERT_USER_CANCELLED"
 
 # Older peers refuse these fields, and the client works without them.
-_NEWER_FIELDS = ("alone", "leads", "lost", "moves", "process", "punctual", "sequence")
+_NEWER_FIELDS = (
+    "alone",
+    "leads",
+    "lost",
+    "moves",
+    "now",
+    "process",
+    "punctual",
+    "sequence",
+    "utcOffset",
+)
 
 
 def unknown_field(error: ConchError) -> str | None:

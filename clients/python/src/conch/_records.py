@@ -44,12 +44,14 @@ class Job:
 
     Attributes:
         name: The name of its lock.
-        state: The first that applies of "paused", "hung", "failed", "overdue", "running" and "ok".
+        state: The first that applies of "paused", "hung", "failed", "overdue", "unknown", "running"
+            and "ok".
         schedule: Such as "0 3 * * 1-5 in UTC", or "" if the job has none.
         pause: The pause that is in force, or None.
         attempts: How many runs may begin for each key, or None if there is no limit.
         attempts_used: How many have begun for the key of the latest run, unless it has succeeded.
         warning: Why the state may be wrong, such as a run that is dated in the future, or "".
+        exhausted_key: The latest key of once that has failed and has no attempts left, or None.
     """
 
     name: str
@@ -59,6 +61,7 @@ class Job:
     attempts: int | None
     attempts_used: int
     warning: str
+    exhausted_key: str | None = None
 
     @property
     def alarming(self) -> bool:
@@ -115,6 +118,7 @@ def _job(job: Message) -> Job:
         attempts=job.get("attempts"),
         attempts_used=job.get("attemptsUsed", 0),
         warning=job.get("warning", ""),
+        exhausted_key=job.get("exhaustedKey"),
     )
 
 

@@ -34,6 +34,7 @@ class Tenure(Grant):
         super().__init__(number, session, request, granted)
         self.memo = Memo(self)
         self.run: Run | None = None
+        self.block: object = None  # It is the thread or task that runs the with block.
         self.owner: object = None  # It keeps the program's client from being collected.
         self.has_left = False  # The program has called release.
         self.prepared = not session.moves  # The peer has issued or refused the ticket.

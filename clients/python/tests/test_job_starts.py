@@ -1,0 +1,87 @@
+"""What a start of a job is told about its clock, and about the job around it."""
+
+import asyncio
+import datetime
+import json
+import os
+import sys
+
+import pytest
+from peers import ROOT, SOURCE
+
+import conch
+from conch import _jobs
+
+# TestWarningsAboutStarts, in Go, describes these cases and runs them, too.
+STARTS = json.loads((ROOT / "internal/jobs/memo/testdata/starts.json").read_text())
+
+
+@pytest.mark.parametrize("case", STARTS, ids=[case["what"] for case in STARTS])
+def test_warnings_about_starts(one, name, case, monkeypatch, caplog):
+    second = datetime.timedelta(seconds=1)
+    now = datetime.datetime.now(datetime.timezone(case["offset"] * second)) + case["ahead"] * second
+    started = now - case["waited"] * second
+    times = iter([started])
+    monkeypatch.setattr(_jobs, "_local_time", lambda: next(times, now))
+    with one.lock(name, schedule=f"{started:%M %H} * * *", zone=case["zone"]):
+        assert len(caplog.records) == bool(case["warns"]) and case["warns"] in caplog.text
+
+
+def test_a_peer_that_knows_no_clock_fields(proxy, connect, name):
+    def refuse(call):
+        for field in {"now", "utcOffset"} & call.fields.keys():
+            return 400, {"code": "invalid_argument", "message": f'unknown field "{field}"'}
+        return call.forward()
+
+    proxy.rules["Begin"] = refuse
+    with connect(proxy.addr).lock(name, schedule="@yearly", attempts=1) as hold:
+        assert hold.key.endswith("/cron")
+
+
+@pytest.mark.parametrize("wait", [None, 0])
+def test_a_program_cannot_take_the_lock_of_its_job(cluster, name, wait, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", str(SOURCE))
+    code = f"import conch, sys; conch.Conch(sys.argv[1]).lock(sys.argv[2], wait={wait})"
+    program = sys.executable, "-c", code, cluster.addr["b"], name
+    job = cluster.run("lock", name, "--once", "k", "--", *program)
+    assert job.returncode == 1 and "held by the job that has started" in job.stderr
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows all ancestors")
+def test_a_process_that_has_left_its_job_may_wait(one, other, name, monkeypatch):
+    with one.lock(name, once="k") as job:
+        monkeypatch.setenv("CONCH_HELD_BY_JOB", f"{os.getpid()} {job.token} {name}")
+        with pytest.raises(conch.NotAcquired):
+            other.lock(name, wait=0.2)
+        with pytest.raises(conch.ConchError, match="held by the job"):
+            other.lock(name, wait=0)
+
+
+def test_a_block_cannot_take_the_lock_of_its_job(cluster, one, name, background):
+    with one.lock(name, once="k"):
+        with pytest.raises(conch.ConchError, match="the job around this call"):
+            one.lock(name, wait=0)
+        assert isinstance(background(one.lock, name, wait=0).exception(), conch.Taken)
+    one.lock(name).release()
+
+    async def main():
+        async with conch.AsyncConch(cluster.addr["a"]) as client, client.lock(name, once="l"):
+            with pytest.raises(conch.ConchError, match="the job around this call"):
+                await client.lock(name, wait=0)
+            with pytest.raises(conch.Taken):
+                await asyncio.create_task(client.lock(name, wait=0))
+
+    asyncio.run(main())
+
+
+def test_a_pause_stands_after_its_wait(one, other, name):
+    with one.lock(name, once="k"), pytest.raises(conch.NotAcquired, match="the pause stands"):
+        other.pause_job(name, wait=2)
+    assert one.jobs(name).jobs[0].state == "paused"
+
+
+def test_a_key_without_attempts_is_named(one, name):
+    one.lock(name, once="a", attempts=1).release()
+    with one.lock(name, once="b", attempts=1):
+        (job,) = one.jobs(name).jobs
+    assert job.alarming and job.exhausted_key == "a"

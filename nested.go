@@ -1,0 +1,68 @@
+package conch
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/sys/command"
+	"github.com/conchlock/conch/view"
+)
+
+// errInsideJob is not ErrTaken, because a program that tries a job's lock takes that for a run on another
+// machine. It would exit with 0, and the job around it would record a success.
+var errInsideJob = fault.Errorf(ErrSelfDeadlock, "it is held by the job that has started this program: "+
+	"the program takes the lock itself, so start the program directly, or give the job a lock with another name")
+
+// outerJob is what the environment says about a job of conch lock that holds a lock.
+type outerJob struct {
+	token  string // empty if there is no such job
+	inside bool   // The job ends only after this process has.
+}
+
+func outerJobOf(lock string) (j outerJob) {
+	for line := range strings.Lines(os.Getenv(period.JobsEnv)) {
+		if f := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 3); len(f) == 3 && f[2] == lock {
+			pid, _ := strconv.Atoi(f[0])
+			j = outerJob{f[1], pid > 0 && command.Inside(pid)}
+		}
+	}
+	return j
+}
+
+// acquireOutsideJob acquires the lock, unless the job that has started this program holds it. A process
+// that has left the job, such as its successor, may wait for the lock.
+func (m *Mutex) acquireOutsideJob(ctx context.Context, s settings) (*Hold, error) {
+	outer := outerJobOf(m.name)
+	if outer.token != "" && (outer.inside || s.Try) && m.heldWith(ctx, outer.token) {
+		return nil, errInsideJob
+	}
+	if s.isJob() { // An earlier release of conch lock tells only of a rerun.
+		if token, lock, _ := strings.Cut(os.Getenv(period.RerunEnv), " "); lock == m.name && m.heldWith(ctx, token) {
+			return nil, errInsideJob
+		}
+	}
+	h, err := m.request(ctx, s)
+	if err != nil && outer.inside && (errors.Is(err, ErrNotAcquired) || ctx.Err() != nil) { // The view may have lacked the holder.
+		return nil, errInsideJob
+	}
+	return h, err
+}
+
+// heldWith reports whether the peers know of a hold with a token. An environment may be about a hold
+// that has ended, or about another cluster.
+func (m *Mutex) heldWith(ctx context.Context, token string) bool {
+	peers, ok := m.from.(interface {
+		Look(ctx context.Context, lock string) (view.View, error)
+	})
+	if !ok {
+		return false
+	}
+	v, _ := peers.Look(ctx, m.name) // After an error, the view has no holder.
+	h := v.Lock(m.name).Holder
+	return h != nil && strconv.FormatUint(h.Token, 10) == token
+}
