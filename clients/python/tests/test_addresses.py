@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import socket
 
 import pytest
@@ -124,6 +125,16 @@ def test_a_removed_machine_is_told_so(monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "member.json").write_text('{"state": "removed"}')
     with pytest.raises(conch.NoPeer, match="was removed"):
+        conch.Conch("unix:conch.sock")
+
+
+def test_a_waiting_peer_gives_its_reason(monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "waiting.json").write_text('{"reason": "no address"}')
+    with pytest.raises(conch.NoPeer, match="waiting to start: no address"):
+        conch.Conch("unix:conch.sock")
+    os.utime("waiting.json", (0, 0))
+    with pytest.raises(conch.NoPeer, match="start one"):
         conch.Conch("unix:conch.sock")
 
 

@@ -111,5 +111,5 @@ func (l *loader) checkOwner() error {
 // Removed returns the error that ends the peer of a machine that is no longer a member.
 func Removed(dir, name string) error {
 	d, _ := statedir.Inspect(dir) // If that fails, the usual advice applies.
-	return exit.With(exit.Removed, errors.New(statedir.Dir{Path: dir, State: statedir.Removed, Name: name, Local: d.Local}.Advice()))
+	return exit.With(exit.Removed, errors.New(statedir.Dir{Path: dir, State: statedir.Removed, Name: name, Local: d.Local, LockedOut: d.LockedOut}.Advice()))
 }

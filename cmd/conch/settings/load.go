@@ -106,7 +106,7 @@ func Load(r Request) (Peer, error) {
 
 // ServiceFile is the configuration file of the systemd service, and ServiceDir its state directory.
 const (
-	ServiceFile = "/etc/conch/conch.toml"
+	ServiceFile = statedir.ServiceFile
 	ServiceDir  = statedir.ServiceDir
 )
 

@@ -83,6 +83,8 @@ func (s *setup) mayFound(cmd *cobra.Command) error {
 			next = "That cluster is local, and admits no machines"
 		} else if s.running() {
 			next = "To add a machine, run " + d.Command("invite")
+		} else if reason := d.Waiting(); reason != "" {
+			next = "Its peer is waiting to start: " + reason
 		}
 		return fmt.Errorf("%s. %s. To start over, run %s first", s.alreadyMember(), next, d.Command("leave"))
 	case d.State == statedir.Joining, d.State == statedir.Stateless, d.State == statedir.Damaged, !cmd.Flags().Changed("dir") && len(d.Strays()) > 0:

@@ -23,8 +23,15 @@ func (d Dir) Advice() string {
 	case Joining:
 		return "this machine has not finished joining its cluster: run " + d.Command("join INVITATION") + " again or, to give up, " + d.Command("leave")
 	case Member:
+		if reason := d.Waiting(); reason != "" {
+			return "the peer is waiting to start: " + reason
+		}
 		return "this machine's peer is not running: start it with " + d.Command("peer")
 	case Removed:
+		if d.LockedOut {
+			return fmt.Sprintf("%[1]s was removed from its cluster, or another machine, such as a copy of this one, has taken its place. So its peer does not run. "+
+				"If a member still lists %[1]s, stop that other machine, and run conch remove %[1]s at the member. To join again, %[2]s", d.Name, join)
+		}
 		return fmt.Sprintf("%s has left its cluster or was removed from it, so its peer does not run. To join again, %s. To start a new cluster, run %s",
 			cmp.Or(d.Name, "this machine"), join, d.Command("init"))
 	case Stateless:
@@ -74,6 +81,14 @@ func (d Dir) adviseNew() string {
 	return fmt.Sprintf("this machine has no state under its host name, but %s. If that is this machine under an earlier name, run ln -s %s %s and repeat this command. "+
 		"Otherwise run %s to join a cluster, or conch init --dir %[3]s to start another one",
 		strings.Join(members, ", and "), old, words.ForShell(d.Path), d.Command("join INVITATION"))
+}
+
+// Advertise says how to restart the directory's peer with a new address.
+func (d Dir) Advertise(addr string) string {
+	if d.Path == ServiceDir {
+		return fmt.Sprintf("put advertise = %q into %s, and run sudo systemctl restart conch", addr, ServiceFile)
+	}
+	return "stop the peer, and run " + d.Command("peer --advertise "+words.ForShell(addr))
 }
 
 // Command returns the command line that runs a subcommand of conch for this directory.

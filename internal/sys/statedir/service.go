@@ -10,6 +10,7 @@ import (
 // The places of the systemd service, as in packaging/systemd/conch.service.
 const (
 	ServiceDir    = "/var/lib/conch"
+	ServiceFile   = "/etc/conch/conch.toml"
 	ServiceSocket = "/run/conch/conch.sock"
 
 	// serviceNote has the state of the service for the users of its socket, who cannot read ServiceDir.

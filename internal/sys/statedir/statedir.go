@@ -57,6 +57,8 @@ type Dir struct {
 	Addr string `json:"addr"`
 	// Local means that the cluster is from conch init --local.
 	Local bool `json:"local"`
+	// LockedOut means that the state is Removed, and that the cluster has gone on without asking this machine.
+	LockedOut bool `json:"locked_out,omitempty"`
 	// Damage completes the sentence "member.json is ...", if the state is Damaged.
 	Damage string `json:"damage"`
 
@@ -114,6 +116,7 @@ func Parse(data []byte) (Dir, error) {
 		Format                               int
 		State, Name, Addr, Machine, Checksum string
 		Local                                bool
+		LockedOut                            bool `json:"locked_out"`
 	}
 	if err := json.Unmarshal(data, &k); err != nil {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
@@ -130,7 +133,7 @@ func Parse(data []byte) (Dir, error) {
 	case !known:
 		return Dir{}.WithDamage("its state is not valid"), nil
 	}
-	return Dir{State: state, Name: k.Name, Addr: k.Addr, Local: k.Local, machine: k.Machine}, nil
+	return Dir{State: state, Name: k.Name, Addr: k.Addr, Local: k.Local, LockedOut: k.LockedOut, machine: k.Machine}, nil
 }
 
 // WithDamage returns the directory as it is if KeysFile is damaged, for a reason.

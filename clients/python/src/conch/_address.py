@@ -12,6 +12,7 @@ import socket
 import stat
 import sys
 import tempfile
+import time
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -26,6 +27,8 @@ SEPARATOR = re.compile(r"(\s*,\s*|\s+)")  # between the entries of a list
 _MAX_SOCKET = 103  # bytes in the path of a socket
 _SOCKET = "conch.sock"
 _KEYS = "member.json"
+_WAITING = "waiting.json"
+_WAITING_EXPIRY = 10  # seconds; a waiting peer keeps touching the file
 _HOST_PORT = re.compile(r"(?:\[([\w:.%-]+)\]|([\w.-]+)):([0-9]{1,5})")
 
 
@@ -135,6 +138,17 @@ def was_removed(addr: str) -> bool:
     """Report whether a socket is in the state directory of a machine that is no member any more."""
     directory = Path(addr.removeprefix(UNIX)).parent
     return addr.startswith(UNIX) and _read_keys(directory).get("state") == "removed"
+
+
+def why_waiting(addr: str) -> str:
+    """Return why the peer of a socket cannot start yet, or "" if no peer is waiting."""
+    note = Path(addr.removeprefix(UNIX)).parent / _WAITING
+    try:
+        if not addr.startswith(UNIX) or abs(time.time() - note.stat().st_mtime) > _WAITING_EXPIRY:
+            return ""
+        return str(json.loads(note.read_bytes())["reason"])
+    except (OSError, ValueError, KeyError, TypeError):
+        return ""
 
 
 def _machine_id() -> str:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from . import _credential
-from ._address import was_removed
+from ._address import was_removed, why_waiting
 from ._errors import ConchError, NoConnection, NoPeer, refusal
 from ._http import BROKEN, Connection, Target
 from ._protobuf import Fields
@@ -197,6 +197,8 @@ class Link:
                 "this machine has left its cluster or was removed from it. To join again, get an"
                 " invitation with conch invite at a member, and run conch join INVITATION"
             )
+        elif isinstance(why, OSError) and (reason := why_waiting(self.target.addr)):
+            why = f"the peer is waiting to start: {reason}"
         elif isinstance(why, (FileNotFoundError, ConnectionRefusedError)):
             why = (
                 "start one with conch peer, or give the address of a running one (CONCH_ADDR)."
