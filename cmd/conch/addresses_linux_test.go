@@ -41,3 +41,23 @@ func TestTemporaryAddressesAreNotRecorded(t *testing.T) {
 	n.web(1).invite("--reusable")
 	n.web(2).says(0, "conch join --no-start --no-vote <invitation", "at [fd00::2]:7400")
 }
+
+func TestOnlyVoterWaitsForItsAddress(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	web1 := newNetwork(t, 1).web(1)
+	stop(t, web1.peer("init --ttl 2s --advertise eth0"))
+	web1.asRoot("ip addr flush dev eth0; ip addr add 10.0.0.11/24 dev eth0")
+	waiting := web1.start("exec conch peer --advertise eth0")
+	waiting.Await("cannot start yet")
+	const confirm = "peer --advertise 10.0.0.11:7400"
+	web1.await("conch status 2>&1 | grep 'waiting to start'")
+	for _, command := range []string{"conch status", "conch lock x -- true"} {
+		web1.says(exit.NoPeer, command, "a copy or a snapshot, do not confirm", "conch "+confirm)
+	}
+	web1.says(exit.False, "conch init", "waiting to start")
+	stop(t, waiting)
+	web1.says(exit.NoPeer, "conch status", "not running")
+	web1.peer(confirm)
+	web1.run(0, "conch lock x -- true")
+}

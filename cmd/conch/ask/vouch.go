@@ -58,5 +58,6 @@ func risksOfVouching(v *view.Voters, name, addr string) string {
 		}
 	}
 	return fmt.Sprintf("%s has no majority, so it cannot tell a move from a copy. Make sure that %s. "+
-		"If an original still runs somewhere, the cluster splits for good, and a lock can have two holders.", v.Peer, claim)
+		"To run a copy on purpose, as in staging, stop its peer and use conch voters recover instead, which makes it a separate cluster. "+
+		"If you go on while an original still runs somewhere, the cluster splits for good, and a lock can have two holders.", v.Peer, claim)
 }

@@ -44,7 +44,7 @@ func TestOneCommandAfterTwoMoves(t *testing.T) {
 	command += " --addr " + f.socket
 	conchtest.Refuses(t, program(), command, exit.False, "two holders. To go on, repeat the command with --yes")
 	code, out, stderr := runConch(t, strings.Fields(command+" --yes")...)
-	if code != exit.OK || !strings.Contains(out, "b moves to "+addrs[2]) || !strings.Contains(stderr, "no copy") {
+	if code != exit.OK || !strings.Contains(out, "b moves to "+addrs[2]) || !strings.Contains(stderr, "no copy") || !strings.Contains(stderr, "voters recover") {
 		t.Fatalf("exit %d: %s%s", code, out, stderr)
 	}
 	c.Await("has joined its cluster again")

@@ -38,7 +38,7 @@ func (l *loader) readInterface() error {
 	case len(hosts) > 1:
 		return WrongFlag("advertise", ": the interface %s has several addresses: %s. Choose one, as in --advertise %s", name, strings.Join(hosts, ", "), hosts[0])
 	}
-	if l.Advertise = hosts[0]; port != "" {
+	if l.Advertise, l.AdvertiseDetected = hosts[0], true; port != "" {
 		l.Advertise = net.JoinHostPort(hosts[0], port)
 	}
 	return nil

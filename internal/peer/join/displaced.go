@@ -45,6 +45,9 @@ func (m *Member) checkVersion(c algo.Configuration) error {
 func (m *Member) noteAddress(before, c algo.Configuration) {
 	old, _ := before.Member(algo.PeerName(m.ownKeys().Name))
 	own, _ := c.Member(old.Name)
+	if had := m.host.had(m.ownKeys(), own.Addr); had != m.ownKeys().Had {
+		m.save(func(k *keys) { k.Had = had })
+	}
 	if addr := m.unrecorded.Load(); addr != nil {
 		if own.Addr == *addr {
 			m.unrecorded.Store(nil)
@@ -58,7 +61,7 @@ func (m *Member) noteAddress(before, c algo.Configuration) {
 func (m *Member) mustRestart(replies []reply) bool {
 	c, k := m.Configuration(), m.ownKeys()
 	own, _ := c.Member(algo.PeerName(k.Name))
-	if m.chosen || !m.host.lacks(k.Addr) {
+	if m.chosen || !m.host.misses(k.Addr, k.Listen, k.Had) {
 		m.lost.Store(nil)
 	} else {
 		m.lost.CompareAndSwap(nil, new(time.Now()))
@@ -146,8 +149,12 @@ func (m *Member) askAll(ctx context.Context, members []algo.Member) []reply {
 	var calls sync.WaitGroup
 	for i, other := range members {
 		calls.Go(func() {
-			if r, ok := m.ask(ctx, other.Addr, hasKey(other.Key)); ok {
+			r, ok := m.ask(ctx, other.Addr, hasKey(other.Key))
+			if ok {
 				replies[i] = r
+			}
+			if recorded, _ := m.Configuration().Member(other.Name); recorded.Addr == other.Addr {
+				m.places.noteAnswer(other.Name, ok)
 			}
 		})
 	}

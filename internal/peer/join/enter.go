@@ -106,6 +106,8 @@ type entrant struct {
 	vacancy *vacancy           // nil until it listens
 	given   bool               // The caller has set Advertise, and has not left the port to the system.
 	addr    string             // where move has put a member
+
+	answered map[algo.PeerName]bool // during the move; see places
 }
 
 // load reads the disk. Unless that is a member's, the entrant gets a name and a key. A member whose
@@ -288,6 +290,7 @@ func listing(i invite.Invitation, uses uint32, via []string) algo.Invitation {
 func (e *entrant) store(r membership.Record, ca privateKey, s Settings, invitationID string) error {
 	k := &e.keys
 	k.State, k.CA, k.Settings, k.Invitation = Joining, ca.fingerprint(), s, invitationID
+	k.Had = e.had(*k, k.Addr)
 	k.addAuthority(ca)
 	if err := e.save(*k); err != nil {
 		return err

@@ -48,10 +48,11 @@ func (m *Member) run() {
 		removed, pause := !k.listedIn(c) || m.abandoned(), askEvery
 		m.noteVersion(before, c)
 		m.forgetPlaces()
+		m.forgetCopies(c)
 		before = c
 		var replies []reply
 		if _, hasCA := k.authority(c.CA); !removed && (!hasCA || turn > 0 && !m.current()) {
-			replies = m.askSome(c, turn)
+			replies = m.askSome(c, inTurn(m.others(c), turn), inTurn(m.callers(c), turn))
 			if inVain += askMany; slices.ContainsFunc(replies, func(r reply) bool { return r.Version > c.Version }) {
 				inVain = 0
 			} else if inVain >= len(c.Members) {
@@ -59,6 +60,7 @@ func (m *Member) run() {
 			}
 			removed, pause = m.learn(c, replies), pauses.Next()
 		} else if turn > 0 {
+			m.askSome(c, nil, nil) // Copies are best recognized while their originals are within reach.
 			m.dropGuide()
 			pauses.Reset()
 		}
@@ -131,12 +133,6 @@ func (m *Member) askWith(ctx context.Context, addr string, verify verifier, q re
 func (m *Member) others(c algo.Configuration) []algo.Member {
 	self := algo.PeerName(m.ownKeys().Name)
 	return slices.DeleteFunc(slices.Clone(c.Members), func(o algo.Member) bool { return o.Name == self })
-}
-
-// askSome asks the members whose turn it is, and those that have called from a new address.
-func (m *Member) askSome(c algo.Configuration, turn int) []reply {
-	replies := m.askAll(m.ctx, append(inTurn(m.others(c), turn), inTurn(m.callers(c), turn)...))
-	return slices.DeleteFunc(replies, func(r reply) bool { return r.Version == 0 })
 }
 
 // askGuide asks the members that a new invitation names, for a member that reaches none of those it

@@ -74,7 +74,7 @@ type Disk interface {
 // Options are the fields of conch.Config that founding and joining need.
 type Options struct {
 	Name, Listen, Advertise, ClientAddr string
-	NoVote                              bool
+	NoVote, AdvertiseDetected           bool
 	Invitation                          string
 	Logger                              *slog.Logger // not nil
 

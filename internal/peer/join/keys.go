@@ -59,10 +59,14 @@ type keys struct {
 	Next *privateKey `json:"next,omitempty"`
 	// Authorities has the keys of the present CA, of earlier ones, and of those that this member has proposed.
 	Authorities []privateKey `json:"authorities,omitempty"`
+	// Had is the latest recorded address that the machine did not lack. Earlier releases drop it, and Copies.
+	Had    string      `json:"had,omitempty"`
+	Copies []knownCopy `json:"copies,omitempty"`
 
 	// Package statedir reads these. Earlier releases ignore them, and leave them out when they write.
-	Machine  string `json:"machine,omitempty"`
-	Checksum string `json:"checksum,omitempty"`
+	Machine   string `json:"machine,omitempty"`
+	LockedOut bool   `json:"locked_out,omitempty"`
+	Checksum  string `json:"checksum,omitempty"`
 }
 
 // privateKey is a key on P-256. Its JSON form is the scalar in base64.
@@ -107,6 +111,9 @@ func (k *keys) addAuthority(key privateKey) {
 func (k *keys) listedIn(c algo.Configuration) bool {
 	return k.State != Empty && c.Pins(algo.MemberKey, k.Name, k.Key.fingerprint())
 }
+
+// lockOut records that the cluster has gone on without this machine.
+func (k *keys) lockOut() { k.State, k.LockedOut = Removed, true }
 
 const startAgain = "empty the directory, and join again with an invitation"
 

@@ -53,7 +53,10 @@ func (m *Member) abandoned() bool {
 
 // retire stops the peer of a member that was removed.
 func (m *Member) retire() {
-	m.save(func(k *keys) { k.State = Removed })
+	// If the name is still listed, the member has missed its removal, or another machine has the name now.
+	_, named := m.Configuration().Member(algo.PeerName(m.ownKeys().Name))
+	lockedOut := named && m.leaving.Load() == 0 && !m.abandoned()
+	m.save(func(k *keys) { k.State, k.LockedOut = Removed, lockedOut })
 	for m.leaving.Load() > 0 && sleep(m.ctx, lingerTime/10) {
 	}
 	if sleep(m.ctx, lingerTime) {
@@ -86,7 +89,7 @@ func NoteRemoval(ctx context.Context, host Host, o Options, invitation invite.In
 	ask := func(addr string, verify verifier) {
 		calls.Go(func() {
 			if r, ok := m.ask(ctx, addr, verify); ok && r.excludes(e.config) {
-				once.Do(func() { err = m.update(func(k *keys) { k.State = Removed }) })
+				once.Do(func() { err = m.update((*keys).lockOut) })
 				removed()
 			}
 		})

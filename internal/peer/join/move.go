@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -18,6 +20,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/voters"
 	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/ownaddr"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 // This file has what a member does before its peer starts, if the machine has a new address.
@@ -47,11 +50,44 @@ type mover struct {
 	*entrant
 	began time.Time
 	known algo.Configuration // the latest that it has heard of
+
+	reason      string      // why it has last had to wait
+	reasons     chan string // for statedir.Dir.ShowWaiting
+	unconfirmed bool        // The only voter waits for its address, or for an operator.
 }
 
 // chosen reports whether the operator has said where the member is, so that it takes no address by itself.
 func (e *entrant) chosen() bool {
-	return e.keys.Local || e.given || cmp.Or(e.Listen, e.keys.Listen) != ""
+	return e.keys.Local || e.given || !isWildcard(hostOf(e.listenSetting()))
+}
+
+// listenSetting returns where the member was told to listen, or "" if that follows from its address.
+func (e *entrant) listenSetting() string { return cmp.Or(e.Listen, e.keys.Listen) }
+
+func (e *entrant) hasLost(addr string) bool { return e.misses(addr, e.listenSetting(), e.keys.Had) }
+
+// misses reports whether the machine lacks an address that it should have. A member that listens elsewhere
+// may be behind NAT. It misses only the address that it had, and only if a copy could listen in the same place.
+func (h Host) misses(addr, listen, had string) bool {
+	onlyHere := net.ParseIP(hostOf(listen)).IsGlobalUnicast()
+	return h.lacks(addr) && (listen == "" || addr == had && !onlyHere)
+}
+
+// had returns the value of keys.Had once an address is recorded.
+func (h Host) had(k keys, recorded string) string {
+	if k.Local || recorded == "" || recorded == k.Had || h.lacks(recorded) {
+		return k.Had
+	}
+	return recorded
+}
+
+// dir returns the state directory. It has no path if the disk is in memory.
+func (h Host) dir() statedir.Dir {
+	path, _ := h.Disk.(Directory)
+	if abs, err := filepath.Abs(string(path)); path != "" && err == nil {
+		return statedir.Dir{Path: abs}
+	}
+	return statedir.Dir{}
 }
 
 // move sets the address at which the peer starts. If that is not the recorded one, it joins again
@@ -60,19 +96,24 @@ func (e *entrant) move(ctx context.Context) error {
 	if e.keys.Local || !e.keys.listedIn(e.config) && !e.keys.movedIn(e.config) {
 		return nil
 	}
-	m := &mover{e, time.Now(), e.config}
+	m := &mover{entrant: e, began: time.Now(), known: e.config, reasons: make(chan string)}
+	var showing sync.WaitGroup
+	showing.Go(func() { e.dir().ShowWaiting(m.reasons) })
+	defer showing.Wait()
+	defer close(m.reasons)
 	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: askEvery}
-	for reason := ""; ; {
+	for {
 		err := m.round(ctx)
 		if !errors.As(err, new(obstacle)) {
 			return err
 		}
-		if ctx.Err() == nil && err.Error() != reason {
-			reason = err.Error()
-			e.Logger.Warn("cannot start yet, and keeps trying", "reason", reason)
+		if ctx.Err() == nil && err.Error() != m.reason {
+			m.reason = err.Error()
+			m.reasons <- m.reason
+			e.Logger.Warn("cannot start yet, and keeps trying", "reason", m.reason)
 		}
 		if !pauses.Wait(ctx) {
-			return fmt.Errorf("cannot start the member (%s): %w", cmp.Or(reason, err.Error()), context.Cause(ctx))
+			return fmt.Errorf("cannot start the member (%s): %w", cmp.Or(m.reason, err.Error()), context.Cause(ctx))
 		}
 	}
 }
@@ -97,74 +138,54 @@ func (m *mover) round(ctx context.Context) error {
 	if m.addr = own.Addr; m.given {
 		m.addr = invite.WithPort(m.Advertise, port)
 	}
-	if m.addr == own.Addr && (m.chosen() || !m.lacks(own.Addr)) {
-		return nil
-	}
 	// Only the stored version counts here, because the peer would start with that.
 	if decidesAlone(m.config, own.Name) {
-		return m.moveAlone(ctx, own)
+		return m.startAlone(ctx, own)
+	}
+	switch {
+	case m.addr != own.Addr:
+	case !m.hasLost(own.Addr):
+		return nil
+	case m.given && m.listenSetting() == "": // The peer reports that it cannot listen.
+		return nil
+	case m.chosen():
+		return m.awaitOperator(own)
 	}
 	// Another stored address means that an earlier start has waited.
 	if !m.given && m.keys.Addr == own.Addr && time.Since(m.began) < addressWait {
 		return obstacle(fmt.Sprintf("this machine does not have its address %s, and takes another one after %s", hostOf(own.Addr), addressWait))
 	}
+	if m.reason == "" {
+		m.reasons <- "this machine has a new address, and asks the other members to admit it there"
+	}
 	return m.rejoin(ctx, own)
 }
 
-// checkDisk fails if another process has finished the move. Nothing locks the directory while a mover
-// waits, and the end of the old key must not be taken for a removal.
+// checkDisk fails if another process has finished the move, or has left the cluster. Nothing locks the
+// directory while a mover waits, and the end of the old key must not be taken for a removal.
 func (m *mover) checkDisk() error {
 	k, err := readKeys(m.Disk)
-	if err == nil && (k.State == Empty || k.Key.fingerprint() != m.keys.Key.fingerprint()) {
+	if k.State == Removed {
+		return errRemoved(k.Name)
+	}
+	if err == nil && (k.State == Empty || k.Addr != m.keys.Addr || k.Key.fingerprint() != m.keys.Key.fingerprint()) {
 		return refuse("Dir", "another peer has used it meanwhile: stop that one, and start this one again")
 	}
 	return err
-}
-
-// decidesAlone reports whether a member is a majority by itself.
-func decidesAlone(c algo.Configuration, name algo.PeerName) bool {
-	return slices.Equal(c.Voters(), []algo.PeerName{name})
-}
-
-// moveAlone is for the only voter, whose copy would be a second cluster. That is harmless only if no
-// member and no client can reach both. Otherwise the operator vouches, by giving the address.
-func (m *mover) moveAlone(ctx context.Context, own algo.Member) error {
-	if !m.given {
-		if err := m.guessAddr(own); err != nil {
-			return refuse("Advertise", "%v", err)
-		}
-		reusable := slices.ContainsFunc(m.config.Invitations, func(i algo.Invitation) bool { return i.Reusable })
-		if len(m.config.Members) > 1 || len(m.config.Clients) > 0 || reusable {
-			return refuse("Advertise", "this machine does not have the address %s of %s, the cluster's only voter. It may be a copy of another machine, "+
-				"and would then hand out the same locks: %s. If it is %[2]s itself, run conch peer --advertise %[4]s, or put advertise = %[4]q into the service's configuration file",
-				hostOf(own.Addr), own.Name, startAgain, m.addr)
-		}
-	}
-	asker, err := m.asker()
-	if err != nil {
-		return err
-	}
-	defer asker.Close()
-	if _, answers := asker.ask(ctx, own.Addr, hasKey(own.Key)); answers {
-		return errCopy(own)
-	}
-	m.Logger.Warn("the cluster's only voter has a new address. If this machine is a copy of another, the two hand out the same locks", "addr", m.addr, "before", own.Addr)
-	return context.Cause(ctx)
 }
 
 func errCopy(own algo.Member) *Refusal {
 	return refuse("Name", "%s runs at %s, so this machine is a copy of it: %s", own.Name, own.Addr, startAgain)
 }
 
-// guessAddr sets the address of a machine that no member answers.
-func (m *mover) guessAddr(own algo.Member) error {
+// guessAddr returns the address of a machine that no member answers.
+func (m *mover) guessAddr(own algo.Member) (string, error) {
 	lost, port, _ := net.SplitHostPort(own.Addr)
 	host, err := m.Successor(lost)
 	if err != nil {
-		return obstacle(fmt.Sprintf("this machine does not have its address %s, and %v", lost, err))
+		return "", obstacle(fmt.Sprintf("this machine does not have its address %s, and %v", lost, err))
 	}
-	m.addr = net.JoinHostPort(host, port)
-	return nil
+	return net.JoinHostPort(host, port), nil
 }
 
 // asker returns a Member that is not started, for its exchanges.
@@ -187,6 +208,7 @@ func (m *mover) rejoin(ctx context.Context, own algo.Member) error {
 	spares := slices.DeleteFunc(slices.Clone(others), func(o algo.Member) bool { return o.Votes })
 	members := slices.Concat([]algo.Member{own}, slices.DeleteFunc(others, func(o algo.Member) bool { return !o.Votes }), spares)
 	replies := asker.askAll(ctx, members[:min(len(members), 1+askFirst)])
+	m.answered = asker.places.answers()
 	switch later, err := m.hear(replies); {
 	case err != nil || ctx.Err() != nil:
 		return cmp.Or(err, context.Cause(ctx))
@@ -200,7 +222,7 @@ func (m *mover) rejoin(ctx context.Context, own algo.Member) error {
 	if _, port, _ := net.SplitHostPort(own.Addr); !m.given && witness > 0 {
 		m.addr = net.JoinHostPort(ownaddr.Fixed(replies[witness].local), port)
 	} else if !m.given {
-		err = m.guessAddr(own)
+		m.addr, err = m.guessAddr(own)
 	}
 	if err != nil || admitter < 0 {
 		return err
@@ -220,7 +242,7 @@ func (m *mover) hear(replies []reply) (later bool, err error) {
 		}
 	}
 	if slices.ContainsFunc(replies, func(r reply) bool { return r.excludes(m.known) }) {
-		m.keys.State = Removed
+		m.keys.lockOut()
 		return false, cmp.Or(m.keys.write(m.Disk), errRemoved(m.keys.Name))
 	}
 	return later, nil
@@ -276,7 +298,7 @@ func (m *mover) takeNextKey() error {
 	if err := m.Disk.Reenter(own.Name, membership.Record{ID: state.NewID(), Configuration: m.known}); err != nil {
 		return refuse("Dir", "%v", err)
 	}
-	m.config = m.known
+	m.config, m.keys.Had = m.known, m.had(m.keys, own.Addr)
 	m.keys.Key, m.keys.Next, m.keys.Addr, m.keys.ClientAddr = *m.keys.Next, nil, own.Addr, own.ClientAddr
 	if err := m.keys.write(m.Disk); err != nil {
 		return err

@@ -13,7 +13,6 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/access/invite"
 	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/virtual"
@@ -265,6 +264,9 @@ func TestAllMove(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.three()
 		w.relocate("a", "b", "c")
+		if !w.warns("a", "conch voters address b=") || w.warns("a", "address a=") || w.warns("a", "conch join") {
+			t.Errorf("a warns: %q", w.peers["a"].Health().Warnings)
+		}
 		must(0, w.vouch("a", "b", w.Addr("b")))
 		lock(t, w.peers["b"])
 		must(0, w.vouch("a", "c", w.Addr("c")))
@@ -345,56 +347,16 @@ func TestCopyDoesNotBecomeTheOnlyVoter(t *testing.T) {
 	})
 }
 
-func TestOnlyMemberMoves(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		w.found("a")
-		w.Copy("a", "copy")
-		_, err := w.startCopy("a")
-		wantRefusal(t, err, "Name", "this machine is a copy")
-
-		w.relocate("a")
-		invitation := w.invite("a", conch.Invite{})
-		if addrs := must(invite.Parse(invitation)).Addrs; addrs[0] != w.Addr("a") || !strings.Contains(w.log.String(), "only voter has a new address") {
-			t.Errorf("the invitation has %v, or nothing was logged", addrs)
-		}
-		w.start(invitation, "b")
-	})
-}
-
-func TestOnlyVoterNeedsAnOperator(t *testing.T) {
-	for name, share := range map[string]func(*world){
-		"a credential":          func(w *world) { must(w.peers["a"].InviteClient(w.t.Context(), "billing", by())) },
-		"a reusable invitation": func(w *world) { w.invite("a", conch.Invite{Reusable: true}) },
-		"another member": func(w *world) {
-			must(w.try(conch.Config{Name: "b", NoVote: true, Invitation: w.invite("a", conch.Invite{})}))
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inWorld(t, func(t *testing.T, w *world) {
-				w.found("a")
-				share(w)
-				w.stop("a")
-				addr := w.Move("a")
-				_, err := w.try(conch.Config{Name: "a"})
-				wantRefusal(t, err, "Advertise", "may be a copy", "conch peer --advertise "+addr)
-				must(w.try(conch.Config{Name: "a", Advertise: addr}))
-				for name, p := range w.peers {
-					await(t, name+" to know the address", func() bool { return w.entry(name, "a").Addr == addr })
-					lock(t, p)
-				}
-			})
-		})
-	}
-}
-
 // A member that was given its address takes no other, and its copy cannot listen.
 func TestCloneStops(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.Alias("10.0.0.1:7400", "a")
-		must(w.Init(t.Context(), conch.Config{Name: "a", Advertise: "10.0.0.1"}))
+		invitation := must(w.Init(t.Context(), conch.Config{Name: "a", Advertise: "10.0.0.1"}))
 		if got := env.Open(must(w.try(conch.Config{Name: "a"}))).Member.Info().Listen; got != "10.0.0.1:7400" {
 			t.Errorf("it listens on %s", got)
 		}
+		w.start(invitation, "b", "c")
+		w.awaitVoters("a", "[a b c]")
 		w.stop("a")
 		w.Alias("10.0.0.1:7400", "original")
 		_, err := w.try(conch.Config{Name: "a", Advertise: "10.0.0.1"})

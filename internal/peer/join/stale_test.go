@@ -97,7 +97,11 @@ func TestMemberThatKnowsNobodyNamesTheCure(t *testing.T) {
 		if w.warns("a", "invitation") {
 			t.Errorf("with a majority: %q", w.peers["a"].Health().Warnings)
 		}
-		w.stop("a", "c")
+		w.stop("c")
+		if w.pass(time.Hour); w.warns("a", "conch join") || !w.warns("a", "keep its state directory") {
+			t.Errorf("as the survivor: %q", w.peers["a"].Health().Warnings)
+		}
+		w.stop("a")
 		w.start("", "b")
 		if !w.warns("b", "get an invitation") {
 			t.Errorf("alone: %q", w.peers["b"].Health().Warnings)

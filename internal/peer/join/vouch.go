@@ -10,6 +10,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/peer/voters"
 )
 
 // This file has what a member knows about addresses that the configuration does not have. A member
@@ -29,12 +30,16 @@ type relocation struct {
 	From string        `json:"from"`
 	To   string        `json:"to"`
 
-	heard time.Time
+	heard   time.Time
+	checked bool // See copies.go.
 }
 
 func relocate(m algo.Member, to string) relocation {
 	return relocation{Name: m.Name, Key: m.Key, From: m.Addr, To: to}
 }
+
+// member returns the machine at the new address.
+func (r relocation) member() algo.Member { return algo.Member{Name: r.Name, Addr: r.To, Key: r.Key} }
 
 func (r relocation) appliesTo(c algo.Configuration) bool {
 	m, listed := c.Member(r.Name)
@@ -45,6 +50,35 @@ func (r relocation) appliesTo(c algo.Configuration) bool {
 type places struct {
 	mu             sync.Mutex
 	calls, vouched map[algo.PeerName]relocation
+	answered       map[algo.PeerName]bool // whether a voter was at its recorded address when last asked
+}
+
+func (p *places) noteAnswer(name algo.PeerName, answered bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.answered == nil {
+		p.answered = make(map[algo.PeerName]bool)
+	}
+	p.answered[name] = answered
+}
+
+func (p *places) answers() map[algo.PeerName]bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return maps.Clone(p.answered)
+}
+
+// takeUnchecked returns the calls that apply to a configuration, each only once.
+func (p *places) takeUnchecked(c algo.Configuration) (calls []relocation) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for name, r := range p.calls {
+		if !r.checked && r.appliesTo(c) {
+			r.checked = true
+			p.calls[name], calls = r, append(calls, r)
+		}
+	}
+	return calls
 }
 
 // put adds a relocation to one of the maps, and reports whether its address is news.
@@ -75,6 +109,10 @@ func (p *places) expire(c algo.Configuration) (ended []algo.PeerName) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.calls, func(_ algo.PeerName, r relocation) bool { return time.Since(r.heard) > callMemory })
+	maps.DeleteFunc(p.answered, func(name algo.PeerName, _ bool) bool {
+		m, _ := c.Member(name)
+		return !m.Votes
+	})
 	for name, r := range p.vouched {
 		if !r.appliesTo(c) || time.Since(r.heard) > vouchMemory {
 			delete(p.vouched, name)
@@ -98,9 +136,12 @@ func (p *places) vouchedFor(c algo.Configuration, name algo.PeerName) string {
 func (m *Member) hear(caller algo.Member, q request) {
 	call := relocate(caller, q.Addr)
 	if call.appliesTo(m.Configuration()) && string(caller.Name) != m.ownKeys().Name {
-		if m.places.put(&m.places.calls, call); q.Version > m.Configuration().Version {
+		if m.places.put(&m.places.calls, call) || q.Version > m.Configuration().Version {
 			m.wake()
 		}
+	}
+	if m.ownKeys().isCopy(call.member()) {
+		return
 	}
 	for _, r := range q.Vouched {
 		m.dialAt(r)
@@ -131,23 +172,25 @@ func (m *Member) forgetPlaces() {
 func (m *Member) callers(c algo.Configuration) (members []algo.Member) {
 	calls, _ := m.places.in(c)
 	for _, r := range calls {
-		members = append(members, algo.Member{Name: r.Name, Addr: r.To, Key: r.Key})
+		members = append(members, r.member())
 	}
 	return members
 }
 
 // Moved implements voters.Mover.
-func (m *Member) Moved() map[algo.PeerName]string {
-	moved := make(map[algo.PeerName]string)
+func (m *Member) Moved() voters.Moves {
+	k, moves := m.ownKeys(), voters.Moves{To: make(map[algo.PeerName]string)}
 	for _, caller := range m.callers(m.Configuration()) {
-		moved[caller.Name] = caller.Addr
+		if moves.To[caller.Name] = caller.Addr; k.isCopy(caller) {
+			moves.Copies = append(moves.Copies, caller.Name)
+		}
 	}
-	if self := algo.PeerName(m.ownKeys().Name); m.lost.Load() != nil {
-		moved[self] = ""
+	if self := algo.PeerName(k.Name); m.lost.Load() != nil {
+		moves.To[self] = ""
 	} else if addr := m.unrecorded.Load(); addr != nil {
-		moved[self] = *addr
+		moves.To[self], moves.Stayed = *addr, m.places.answers()
 	}
-	return moved
+	return moves
 }
 
 // Vouch implements voters.Mover. A displaced member includes its own address.
@@ -172,7 +215,7 @@ func (m *Member) Vouch(ctx context.Context, name algo.PeerName, addr string) (te
 	_, vouched := m.places.in(c)
 	members := slices.Clone(c.Members)
 	for _, r := range slices.Concat(vouched, news) {
-		members = append(members, algo.Member{Name: r.Name, Addr: r.To, Key: r.Key})
+		members = append(members, r.member())
 	}
 	var reached []algo.Member
 	for i, r := range m.askAll(ctx, members) {

@@ -45,7 +45,9 @@ type Cluster struct {
 	telling   sync.Mutex                // orders the announcements, and is taken before mu
 	mu        sync.Mutex                // orders the surveys for history
 	history   history
-	marking   turn // lets one call at a time propose the mark
+
+	wasConnected bool // See Survey. It is guarded by mu.
+	marking      turn // lets one call at a time propose the mark
 }
 
 // Survey returns what this peer knows now.
@@ -88,6 +90,8 @@ func (c *Cluster) Survey() *Survey {
 		}
 		own.hear(&membership.Presence{Reaches: s.connected(), Ungated: s.connectedUngated(), Site: c.Site, Leaving: d != nil, Rules: c.rules.Load()})
 		s.Peers[s.Self] = own
+		c.wasConnected = c.wasConnected || len(own.Reaches) > 0
+		s.WasConnected = c.wasConnected
 		c.history.observe(s, time.Now())
 	}
 	return s

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -15,11 +16,20 @@ import (
 // linkTime is how long the members get to connect after an operator has vouched for an address.
 const linkTime = 10 * time.Second
 
+// Moves is what a peer knows about addresses that the configuration does not have.
+type Moves struct {
+	// To has the new addresses from which members have called lately. The entry of this peer is
+	// its own new address, or "" if the machine has lost the one at which the peer listens.
+	To map[algo.PeerName]string
+	// Copies lists those of the callers that were seen to be copies.
+	Copies []algo.PeerName
+	// Stayed says which voters answer at their recorded addresses. It is set if this peer has a new one.
+	Stayed map[algo.PeerName]bool
+}
+
 // Mover knows of addresses that the configuration does not have yet.
 type Mover interface {
-	// Moved returns the new addresses from which members have called lately. The entry of this peer is
-	// its own new address, or "" if the machine has lost the one at which the peer listens.
-	Moved() map[algo.PeerName]string
+	Moved() Moves
 	// Place returns a configuration with the new address of this peer, if it has one. Amend adds that to
 	// each version, so that no invitation or credential gets the old one.
 	Place(c algo.Configuration) algo.Configuration
@@ -84,7 +94,7 @@ func (c *Cluster) awaitMajority(ctx context.Context) error {
 func (s *Survey) moveWarnings() (warnings []string) {
 	majority := s.survives(s.Configuration) >= 0
 	for _, m := range s.Members {
-		addr, moved := s.Moved[m.Name]
+		addr, moved := s.Moved.To[m.Name]
 		p, command := s.Peers[m.Name], fmt.Sprintf("conch voters address %s=%s", m.Name, addr)
 		var text string
 		switch self := m.Name == s.Self; {
@@ -93,10 +103,11 @@ func (s *Survey) moveWarnings() (warnings []string) {
 		case addr == "":
 			text = fmt.Sprintf("this machine no longer has the address %s: if it does not come back, restart the peer", cmp.Or(p.Addr, m.Addr))
 		case self:
-			text = fmt.Sprintf("the others look for %s at %s, but this machine is at %s. Unless it is a copy, run %s or, if all voters have moved, the same for another voter",
-				m.Name, m.Addr, addr, command)
+			text = fmt.Sprintf("the others look for %s at %s, but this machine is at %s. %s", m.Name, m.Addr, addr, s.wayBack(command))
 		case p.Up:
 			text = fmt.Sprintf("%s runs at %s, and a copy of it has called from %s: stop the copy, and empty its directory", m.Name, p.Addr, addr)
+		case slices.Contains(s.Moved.Copies, m.Name):
+			text = fmt.Sprintf("a copy of %s has called from %s: stop the copy, and empty its directory", m.Name, addr)
 		case majority:
 			text = fmt.Sprintf("%s has called from the new address %s, and is about to join again there", m.Name, addr)
 		default:
@@ -105,4 +116,15 @@ func (s *Survey) moveWarnings() (warnings []string) {
 		warnings = append(warnings, text)
 	}
 	return warnings
+}
+
+// wayBack advises a peer that has a new address. The command that confirms only this address works if
+// the voters that have stayed complete a majority.
+func (s *Survey) wayBack(command string) string {
+	silent := slices.DeleteFunc(s.Voters(), func(name algo.PeerName) bool { return name == s.Self || s.Moved.Stayed[name] || s.Peers[name].Up })
+	if 2*len(silent) < len(s.Voters()) {
+		return "Unless it is a copy, run " + command
+	}
+	return fmt.Sprintf("Too few voters answer, so start those that are down. If %[1]s has moved too, and neither machine is a copy, "+
+		"run conch voters address %[1]s=HOST:PORT here, with the new address of %[1]s", silent[0])
 }

@@ -90,9 +90,23 @@ func (s *Survey) staleWarnings() (warnings []string) {
 	case n > 1:
 		warnings = append(warnings, fmt.Sprintf("%d invitations or credentials name too few of the present members: see conch invite --list", n))
 	}
-	if len(s.connected()) == 0 && s.survives(s.Configuration) < 0 {
-		warnings = append(warnings, fmt.Sprintf("if the cluster has replaced these voters while %s was away, get an invitation from a present member, "+
-			"stop this peer, and run conch join here", s.Self))
+	if _, moved := s.Moved.To[s.Self]; !moved && len(s.connected()) == 0 && s.survives(s.Configuration) < 0 {
+		warnings = append(warnings, s.adviseAlone())
 	}
 	return warnings
+}
+
+// adviseAlone is for a peer that reaches no member, and needs some for a majority.
+func (s *Survey) adviseAlone() string {
+	rejoin := fmt.Sprintf("if the cluster has replaced these voters while %s was away, get an invitation from a present member, "+
+		"stop this peer, and run conch join here", s.Self)
+	if !s.votes() {
+		return rejoin
+	}
+	keep := fmt.Sprintf("%s reaches no other voter, and may have the last copy of the records: keep its state directory, and bring the others back. "+
+		"If they are lost for good, see conch voters recover --help", s.Self)
+	if s.WasConnected {
+		return keep
+	}
+	return keep + ". But " + rejoin
 }

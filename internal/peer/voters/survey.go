@@ -39,7 +39,9 @@ type Survey struct {
 	// Peers has all peers that are known, including this one.
 	Peers map[algo.PeerName]Peer
 	// Moved is the result of Mover.Moved.
-	Moved map[algo.PeerName]string
+	Moved Moves
+	// WasConnected means that this peer has had a link to another member since its start.
+	WasConnected bool
 }
 
 // Peer is the state of one peer. If it is down, only Reason, Addr, Refuses, Unlinked, Site and Absent are set.

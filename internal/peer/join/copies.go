@@ -1,0 +1,67 @@
+package join
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// This file keeps a member from following copies of other members.
+//
+// A member without a majority asks those who call from new addresses for their version, because it may
+// have missed their move. But copies that an operator has confirmed elsewhere have later versions, too. So
+// each such call is checked: if the caller's key also answers at its recorded address, the caller is a copy.
+
+// maxCopies is how many copies a member remembers.
+const maxCopies = 64
+
+// knownCopy is a machine that has called with a member's key while that member answered elsewhere.
+type knownCopy struct {
+	Key  algo.Key `json:"key"`
+	Addr string   `json:"addr"`
+}
+
+// isCopy reports whether the machine with a member's key and address was seen to be a copy.
+func (k keys) isCopy(m algo.Member) bool { return slices.Contains(k.Copies, knownCopy{m.Key, m.Addr}) }
+
+// askSome checks the new calls, and returns the replies of some members and callers. It leaves out those
+// of copies, and of callers whose version has a copy as a member.
+func (m *Member) askSome(c algo.Configuration, members, callers []algo.Member) []reply {
+	calls := slices.DeleteFunc(m.places.takeUnchecked(c), func(r relocation) bool { return m.ownKeys().isCopy(r.member()) })
+	originals := make([]algo.Member, len(calls))
+	for i, call := range calls {
+		originals[i], _ = c.Member(call.Name)
+	}
+	all := m.askAll(m.ctx, slices.Concat(originals, callers, members))
+	for i, call := range calls {
+		if all[i].Version > 0 {
+			m.noteCopy(call)
+		}
+	}
+	k, fromCallers, replies := m.ownKeys(), all[len(calls):], all[len(calls)+len(callers):]
+	for i, caller := range callers {
+		r := fromCallers[i]
+		followsCopy := r.Configuration != nil && slices.ContainsFunc(r.Configuration.Members, k.isCopy)
+		if !k.isCopy(caller) && !followsCopy {
+			replies = append(replies, r)
+		}
+	}
+	return slices.DeleteFunc(replies, func(r reply) bool { return r.Version == 0 })
+}
+
+func (m *Member) noteCopy(call relocation) {
+	m.save(func(k *keys) {
+		latest := k.Copies[max(0, len(k.Copies)+1-maxCopies):]
+		k.Copies = append(slices.Clip(latest), knownCopy{call.Key, call.To})
+	})
+}
+
+// forgetCopies drops the copies whose key has ended, or whose address the cluster has recorded after all.
+func (m *Member) forgetCopies(c algo.Configuration) {
+	obsolete := func(known knownCopy) bool {
+		return !slices.ContainsFunc(c.Members, func(o algo.Member) bool { return o.Key == known.Key && o.Addr != known.Addr })
+	}
+	if slices.ContainsFunc(m.ownKeys().Copies, obsolete) {
+		m.save(func(k *keys) { k.Copies = slices.DeleteFunc(slices.Clone(k.Copies), obsolete) })
+	}
+}
