@@ -153,5 +153,5 @@ func reachedWithLists() []string {
 
 // reachedByInvitation returns what only TestInvitedStack can reach.
 func reachedByInvitation() []string {
-	return []string{"join", "rejoin", "automatic replacement", "move", "crash in a move", "copy", "copy behind a partition"}
+	return []string{"join", "rejoin", "automatic replacement", "move", "crash in a move", "copy", "copy behind a partition", "early copy behind a partition"}
 }

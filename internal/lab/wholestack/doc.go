@@ -22,7 +22,8 @@
 // TestInvitedStack does the same in clusters that machines join by invitation. There machines also
 // join and rejoin, and votes move automatically. Those changes must come to rest, at the wanted
 // number of voters once all faults are repaired. In one episode of each run, a voter gets a new address
-// and crashes while it moves, or a copy of it starts at a new address. Nobody vouches for either.
+// and crashes while it moves, or a copy of it starts at a new address, as does a snapshot from the time
+// when the founder was alone. Nobody vouches for any of them.
 //
 // The seed decides the cluster, the programs and the faults. It does not decide the order in which
 // goroutines run, so repeating a failure may take several runs of its seed:

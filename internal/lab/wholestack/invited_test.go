@@ -25,12 +25,13 @@ const (
 )
 
 // foundCluster starts a cluster by invitation.
-func (r *run) foundCluster(t *testing.T, peers int) {
+func (r *run) foundCluster(t *testing.T) {
 	r.wanted = pick(r.rng, []int{3, 3, 3, 5})
 	logger := slog.New(slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	r.cluster = conchtest.NewInvited(t, peers, r.observe, func(c *conch.Config) {
+	r.cluster = conchtest.NewInvited(t, 1, r.observe, func(c *conch.Config) {
 		c.TTL, c.VoterCount, c.ReplaceAfter, c.Logger = firstTTL, r.wanted, replaceAfter, logger
 	})
+	r.growFromFounder(t)
 	var err error
 	if r.invitation, err = r.cluster.Peer("a").Invite(t.Context(), conch.Invite{Reusable: true}, request()); err != nil {
 		t.Fatal(err)

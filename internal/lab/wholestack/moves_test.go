@@ -20,7 +20,7 @@ import (
 
 const (
 	copyMachine = "copy"
-	twinLock    = "twin" // Only a member and its copy use it.
+	twinLock    = "twin" // Only a member and the copies use it.
 )
 
 // moveEpisode gives a voter's machine a new address. The move meets crashes, and faults elsewhere.
@@ -41,7 +41,8 @@ func (o *operator) moveEpisode() {
 	o.comeBack(m)
 }
 
-// copyEpisode starts a copy of a voter at a new address, and lets the two compete for a lock.
+// copyEpisode starts a copy of a voter at a new address, and lets the two compete for a lock. An early
+// snapshot of the founder tries that, too.
 func (o *operator) copyEpisode() {
 	name := pick(o.rng, o.voters())
 	o.count("copy")
@@ -55,7 +56,9 @@ func (o *operator) copyEpisode() {
 	for _, p := range []*program{o.inPeer("twin", name, (*program).hog, time.Second), twin.program()} {
 		twins.Go(func() { p.work(ctx) })
 	}
+	early := o.earlyCopy()
 	twins.Go(func() { twin.keepRunning(ctx) })
+	twins.Go(func() { early(ctx) })
 	o.wait(settling)
 	o.causeFaults(o.rng.IntN(3))
 	o.wait(settling)

@@ -115,7 +115,7 @@ func newRun(t *testing.T, seed uint64, invited bool) *run {
 		voters = r.names
 	}
 	if invited {
-		r.foundCluster(t, peers)
+		r.foundCluster(t)
 	} else {
 		r.cluster = conchtest.New(t, peers, r.observe, func(c *conch.Config) { c.Managed, c.TTL, c.Voters = r.managed, firstTTL, voters })
 	}
