@@ -41,7 +41,7 @@ func (m *Mutex) acquireOutsideJob(ctx context.Context, s settings) (*Hold, error
 	if outer.token != "" && (outer.inside || s.Try) && m.heldWith(ctx, outer.token) {
 		return nil, errInsideJob
 	}
-	if s.isJob() { // An earlier release of conch lock tells only of a rerun.
+	if s.isJob() || s.Try { // An earlier release of conch lock tells only of a rerun.
 		if token, lock, _ := strings.Cut(os.Getenv(period.RerunEnv), " "); lock == m.name && m.heldWith(ctx, token) {
 			return nil, errInsideJob
 		}

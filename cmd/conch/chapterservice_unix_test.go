@@ -25,7 +25,7 @@ var (
 	consoles = regexp.MustCompile("(?s)<!-- run( grpcurl)? -->\n```console\n(.*?)```\n|<!-- hidden\n(.*?)-->\n")
 	// varying is what is new in each run: names of sessions, tokens, times, how long
 	// something has lasted or will, and with it the width of columns.
-	varying = regexp.MustCompile(`"session": ?"[A-Z2-7-]{26,}\.[^"]+"|"token": ?"[0-9]+"|"length": ?"[0-9.]+s"|"(?:at|since|deadline|time)": ?"[^"]+"|\b[0-9]{16}\b|\b(?:on )?(?:[A-Z][a-z]{2} [0-9, ]+)?(?:at )?[0-9]{2}:[0-9]{2}\b|\b[0-9-]{10}T[0-9:]{8}Z|\b(?:[0-9]+m)?[0-9.]+m?s\b`)
+	varying = regexp.MustCompile(`"session": ?"[A-Z2-7-]{26,}\.[^"]+"|"token": ?"[0-9]+"|"length": ?"[0-9.]+s"|"(?:at|since|deadline|time)": ?"[^"]+"|\b[0-9]{16}\b|\b(?:on )?(?:[A-Z][a-z]{2} [0-9, ]+)?(?:at )?[0-9]{2}:[0-9]{2}(?: [A-Z]{3,5}| [+-][0-9]+)?\b|\b[0-9-]{10} [0-9:]{8} \S+|\b[0-9-]{10}T[0-9:]{8}Z|\b(?:[0-9]+m)?[0-9.]+m?s\b`)
 	columns = regexp.MustCompile(`  +`)
 )
 

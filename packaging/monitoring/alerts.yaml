@@ -127,17 +127,21 @@ groups:
           summary: Job {{ $labels.lock }} is overdue.
           description: &failure >-
             {{ $of := printf "{job=%q, lock=%q, lock!='other'}" $labels.job $labels.lock }}
+            {{- $name := $labels.lock | reReplaceAll `'` `'\''` | reReplaceAll `.*[^\pL\pN_@%+=:,./-].*` `'$0'` }}
+            {{- $key := "" }}
             {{- with printf "conch_job_consecutive_failures%s > 0" $of | query }}
             {{- $count := . | first | value }}
             {{- with printf "topk(1, conch_job_last_failure_timestamp_seconds%s)" $of | query }}{{ with first . -}}
-            {{ $labels.lock }} failed{{ if gt $count 1.0 }} {{ $count }} times, last{{ end }} on {{ .Labels.host }}
+            {{ $labels.lock }} failed{{ if gt $count 1.0 }} {{ $count }} times, last{{ end }} on {{ .Labels.host }}, in a run that began
             at {{ .Value | humanizeTimestamp }}{{ with .Labels.exit_code }} (exit code {{ . }}){{ end }}.
             {{- end }}{{ end }}
-            {{- else }}conch jobs shows its last success and failure. Check that its scheduler starts it.{{ end }}
+            {{- else }}{{ if printf "conch_job_failing%s > 0" $of | query }}{{ $key = " --once KEY" -}}
+            A key has no attempts left; conch jobs names it.
+            {{- else }}conch jobs shows its last success and failure. Check that its scheduler starts it.{{ end }}{{ end }}
             {{ if eq $labels.lock "other" }}The name "other" stands for all jobs without a label.
-            {{- else }}To run it again: conch lock
-            {{ $labels.lock | reReplaceAll `'` `'\''` | reReplaceAll `.*[^\pL\pN_@%+=:,./-].*` `'$0'` }}
-            --rerun -- COMMAND{{ end }}
+            {{- else }}To see its runs: conch jobs {{ $name }} --runs.
+            To stop it everywhere: conch jobs pause {{ $name }} --no-wait && conch unlock {{ $name }} --force --reason TEXT.
+            To run it again: conch lock {{ $name }}{{ $key }} --rerun -- COMMAND{{ end }}
 
       - alert: ConchJobHung
         expr: max by (job, lock) (conch_job_state{state="hung"}) > 0
@@ -146,9 +150,10 @@ groups:
         annotations:
           summary: A run of job {{ $labels.lock }} has lasted so long that the next one is overdue.
           description: >-
-            conch jobs shows where it runs. To end it: conch unlock
-            {{ $labels.lock | reReplaceAll `'` `'\''` | reReplaceAll `.*[^\pL\pN_@%+=:,./-].*` `'$0'` }}
-            --force --reason 'it hangs'. To limit its runs, use --max-time.
+            {{ $name := $labels.lock | reReplaceAll `'` `'\''` | reReplaceAll `.*[^\pL\pN_@%+=:,./-].*` `'$0'` -}}
+            conch jobs shows where it runs. To limit its runs, use --max-time.
+            To end this run: conch unlock {{ $name }} --force --reason 'it hangs'.
+            To stop the job everywhere: conch jobs pause {{ $name }} --no-wait && conch unlock {{ $name }} --force --reason 'it hangs'
 
       # A job that starts again soon is never overdue for long. This alert lasts for an hour after the
       # missed run was noticed.
@@ -172,7 +177,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The last run of job {{ $labels.lock }} has failed.
+          summary: A run of job {{ $labels.lock }} has failed.
           description: *failure
 
       - alert: ConchJobPausedLong

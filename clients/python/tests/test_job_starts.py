@@ -42,6 +42,7 @@ def test_a_peer_that_knows_no_clock_fields(proxy, connect, name):
 def test_a_program_cannot_take_the_lock_of_its_job(cluster, name, wait, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(SOURCE))
     code = f"import conch, sys; conch.Conch(sys.argv[1]).lock(sys.argv[2], wait={wait})"
+    name += "\u00a0e\u0301\u2011\ufe0f "  # The peers spell it differently.
     program = sys.executable, "-c", code, cluster.addr["b"], name
     job = cluster.run("lock", name, "--once", "k", "--", *program)
     assert job.returncode == 1 and "held by the job that has started" in job.stderr

@@ -10,6 +10,8 @@ import (
 // mistakes let programs do what no rule allows or mistreat silent ones, and the tests that must notice.
 var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a session is anybody's", "OthersSession", "../session/Table.lookup", "!s.client.Owner.Same(caller)", "!s.client.Owner.Same(caller) && s.ended"},
+	{"a result overwrites a pause", "ResultKeepsPause", "locks.Remember", "next.KeepPause(m)", ""},
+	{"anybody sees the runs of a job", "RulesForRecords", "editor.history", "e.access.check(ctx, rules.See, lock)", "nil"},
 	{"a session has no owner", "OthersSession", "locks.Open", "Owner: l.access.who(ctx), ", ""},
 	{"any lock can be taken", "RuleWords", "../session/Session.admit", "if !allowed {", "if false {"},
 	{"who waits gets in whatever the rules have become", "RulesChange", "../session/Session.settle", "!t.cfg.MayTake(s.client.Owner, r.Lock)", "false"},

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
+import re
 import threading
 import unicodedata
 from collections.abc import AsyncIterator
@@ -53,8 +54,10 @@ async def outside_job(client: Client, lock: str, tries: bool, is_job: bool) -> A
 
 
 def normal(lock: str) -> str:
-    """Return the name of a lock as the peers spell it."""
-    return unicodedata.normalize("NFC", str(lock)).strip()
+    """Return the name of a lock as the peers spell it. It follows lockname.Normal in Go."""
+    name = re.sub("[\u180b-\u180d\u180f\ufe00-\ufe0f\U000e0100-\U000e01ef]", "", str(lock))
+    name = re.sub("[\u2010\u2011]", "-", re.sub(r"\s", " ", name))
+    return unicodedata.normalize("NFC", name.strip())
 
 
 def _error(lock: str) -> ConchError:
