@@ -29,8 +29,10 @@ Anything that no rule allows is refused. Rules only allow, so their order does n
 Each of the other rights includes see. A client can always release its own locks.
 
 A client with a limited credential (conch invite --rights) may do only what both the credential
-and the rules allow. No rule restricts a member, or root and the peer's own user at its socket:
-they control the cluster.`,
+and the rules allow.
+
+Rules also apply to root and the peer's own user, but only guard against their mistakes. Both
+can always invite a machine, and every member controls the cluster.`,
 		Example: rulesExamples,
 		Args:    exit.Args(),
 		RunE: func(*cobra.Command, []string) error {
