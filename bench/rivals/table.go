@@ -70,29 +70,7 @@ func (d *distance) table() string {
 	for _, figure := range others {
 		line(figure, func(c *cluster) string { return c.cell(figure, 1) })
 	}
-	line("**times as fast at a handoff as the best case of any other service**", func(c *cluster) string { return d.lead(c, handBrief, handRested) })
 	return t.String()
-}
-
-// lead says how many times as fast Conch is in its worse case as the best other service in its
-// better one, by the medians of some times. It is empty for the other services, and if none was measured.
-func (d *distance) lead(c *cluster, figures ...string) string {
-	best, own := math.Inf(1), 0.0
-	for _, other := range d.clusters {
-		for _, figure := range figures {
-			switch took := other.figures[figure]; {
-			case len(took) == 0:
-			case other == c:
-				own = max(own, median(took))
-			case !other.isConch():
-				best = min(best, median(took))
-			}
-		}
-	}
-	if !c.isConch() || math.IsInf(best, 1) {
-		return ""
-	}
-	return number(best / own)
 }
 
 // notes says on what the services ran, and what they promise.
@@ -103,8 +81,6 @@ func (b *bench) notes(measured []*cluster) string {
 	}
 	return text
 }
-
-func (s system) isConch() bool { return strings.HasPrefix(s.name, "Conch") }
 
 func median(list []float64) float64 { return slices.Sorted(slices.Values(list))[len(list)/2] }
 
