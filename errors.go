@@ -50,7 +50,7 @@ var ErrSelfDeadlock = errors.New("the caller holds it already, and would wait fo
 var (
 	// ErrNotesFull means that the voters cannot store a note or run: their disks are full or
 	// failing, or the notes and runs of all locks have reached 64 MiB. Jobs that already have a
-	// record then use its headroom. Peer.Prune makes room.
+	// record then use the store's headroom. Peer.Prune makes room.
 	ErrNotesFull = fault.ErrNotesFull
 	// ErrNotesUnsupported means that the algorithm keeps no notes, or that a peer runs a
 	// version of Conch without them.

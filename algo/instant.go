@@ -47,7 +47,7 @@ type Setup struct {
 	Kept     bool
 	Promises []Promise
 	Memos    []LockMemo // on disk
-	// Favored reports whether a memo with this text may grow into the reserve of a full store. It
+	// Favored reports whether a memo with this text may grow into the headroom of a full store. It
 	// depends on nothing else. If it is nil, no memo may.
 	Favored func(text string) bool
 	// Blank means that the disk is empty, either because the peer is new, or because what

@@ -63,7 +63,7 @@ func (m *memos) fits(lock, text string, favored func(text string) bool) bool {
 	if i, found := m.find(lock); found {
 		grows = len(text) - len(m.list[i].Text)
 	}
-	return grows <= 0 || m.size+grows <= memosMax || m.size+grows <= memosMax+m.reserveFor(lock, favored)
+	return grows <= 0 || m.size+grows <= memosMax || m.size+grows <= memosMax+m.headroomFor(lock, favored)
 }
 
 // page returns the first memos that a query selects, as many as fit into a message.

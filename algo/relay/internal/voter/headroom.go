@@ -12,11 +12,11 @@ import (
 // This file says how much room there is beyond memosMax. No promise depends on it, because a voter may
 // refuse any memo (rule 27).
 //
-//	0 ......... memosMax ............. + reserve/2 ...................... + reserve
+//	0 ......... memosMax ............. + headroom/2 ..................... + headroom
 //	| any memo  | favored memos grow  | those outside the heaviest prefix grow |
 
 const (
-	reserve = 16 << 20
+	headroom = 16 << 20
 	// The heaviest prefix is known from weighFrom on, and is found again whenever weighEvery bytes
 	// have come or gone. It has at most maxPrefix bytes.
 	weighFrom  = memosMax / 4 * 3
@@ -24,16 +24,16 @@ const (
 	maxPrefix  = 40
 )
 
-// reserveFor returns how much of the reserve the memo of a lock may use. Whoever has filled the store
-// most likely has the heaviest prefix, and so leaves half of the reserve to the others.
-func (m *memos) reserveFor(lock string, favored func(text string) bool) int {
+// headroomFor returns how much of the headroom the memo of a lock may use. Whoever has filled the store
+// most likely has the heaviest prefix, and so leaves half of the headroom to the others.
+func (m *memos) headroomFor(lock string, favored func(text string) bool) int {
 	switch text := m.get(lock).Text; {
 	case favored == nil || !favored(text):
 		return 0
 	case strings.HasPrefix(lock, m.heaviest):
-		return reserve / 2
+		return headroom / 2
 	}
-	return reserve
+	return headroom
 }
 
 // resize takes note that the list has grown or shrunk.
