@@ -51,7 +51,7 @@ const rulesExamples = `  # Everybody goes on as before, but only operators end t
   may = ["take", "ask"]
 
   [[rule]]
-  who = "group:ops"
+  who = ["user:root", "group:ops"]
   locks = "*"
   may = "end"
 

@@ -76,6 +76,19 @@ func leakedInvitation(l *leak) {
 	l.want(l.joins("f", l.file.Encode()), "other invitations still work")
 }
 
+// The machine that has used the invitation is no member any more, but has left a credential behind.
+func usedInvitation(l *leak) {
+	t := l.t
+	leaked := sure(l.operator.Invite(t.Context(), conch.Invite{Reusable: true}, tester()))(t)
+	stranger := sure(l.world.Join(t.Context(), conch.Config{Name: "d", Advertise: virtual.Addr("d"), Invitation: leaked}))(t)
+	time.Sleep(pinnedTTL) // It connects to the voters.
+	made := sure(stranger.InviteClientWith(t.Context(), conch.ClientInvite{Name: "extra"}, tester()))(t)
+	sure(l.operator.Remove(t.Context(), conch.Removal{Name: "d"}, tester()))(t)
+	_ = stranger.Close()
+	sure(l.operator.RevokeAll(t.Context(), tester()))(t)
+	refusedAtOnce(t, l.client(client.Config{Credential: made, Addr: "b.invalid:7420"}), "replaced its CA")
+}
+
 func leakedCredential(l *leak) {
 	t := l.t
 	leaked := sure(l.operator.InviteClientWith(t.Context(), conch.ClientInvite{Name: "worker", Rights: []string{"take"}}, tester()))(t)
@@ -133,7 +146,8 @@ func TestLeakProcedures(t *testing.T) {
 		clientsGoOn     bool
 	}
 	procedures := []procedure{
-		{"an invitation", "conch invite --revoke -", leakedInvitation, true},
+		{"an invitation", "conch invite --revoke-all", usedInvitation, false},
+		{"an invitation that no stranger has used", "conch invite --revoke -", leakedInvitation, true},
 		{"a credential", "conch invite --revoke -", leakedCredential, true},
 		{"the founding file", "conch invite --revoke-all", leakedFoundingFile, false},
 		{"a member", "conch remove --compromised", leakedDisk, false},
