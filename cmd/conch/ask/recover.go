@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/peer/state"
 )
 
@@ -76,7 +77,7 @@ func recoverCommand() *cobra.Command {
 			"was changed, except with --dry-run.",
 		Example: "  conch voters recover /var/lib/conch /tmp/copy-of-b",
 		Args: cobra.MatchAll(exit.ArgsUpTo(exit.Many, "a state directory"), noneEmpty, o.checkAuthor, func(*cobra.Command, []string) error {
-			if o.floor >= uint64(algo.MaxTime)/2 {
+			if algo.Token(o.floor) > node.MaxRecovered {
 				return fmt.Errorf("--floor %d: no token is that large", o.floor)
 			}
 			return nil

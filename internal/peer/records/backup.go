@@ -34,8 +34,8 @@ type Saved struct {
 
 // Check returns what is wrong with a backup, or nil.
 func (b Backup) Check() error {
-	if b.Token > algo.Token(algo.MaxTime) {
-		return fmt.Errorf("the token %d is out of range", b.Token)
+	if err := node.CheckRaise(b.Token); err != nil {
+		return err
 	}
 	for i, s := range b.Memos {
 		if err := algo.CheckLock(s.Lock); err != nil {
@@ -151,7 +151,10 @@ func RestoreAll(ctx context.Context, to Source, from io.Reader, ahead bool, by a
 		return all, err
 	}
 	if ahead {
-		b.Token += algo.Token((max(0, time.Since(b.At)) + unknownAge).Microseconds())
+		b.Token += algo.Token(max(0, time.Since(b.At)).Microseconds() + unknownAge.Microseconds())
+	}
+	if err := node.CheckRaise(b.Token); err != nil { // A peer of an older release would accept it.
+		return all, fmt.Errorf("%w: %w", fault.ErrBadBackup, err)
 	}
 	if _, err := to.Restore(ctx, Backup{Token: max(b.Token, 1), Ahead: ahead}, by); err != nil {
 		return all, err

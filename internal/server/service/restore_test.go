@@ -1,0 +1,74 @@
+package service_test
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"connectrpc.com/connect/v2"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/sys/env"
+)
+
+// emptyBackup returns a backup that has only a token.
+func emptyBackup(token algo.Token, at time.Time) io.Reader {
+	head := fmt.Sprintf(`{"conch_backup":1,"at":%q,"locks":0,"token":%d}`+"\n", at.UTC().Format(time.RFC3339), token)
+	return strings.NewReader(fmt.Sprintf(`%s{"sha256":"%x"}`+"\n", head, sha256.Sum256([]byte(head))))
+}
+
+func (p *pinned) nextToken() algo.Token {
+	hold := sure(p.peers["a"].Mutex("x").Lock(p.t.Context()))(p.t)
+	defer hold.Unlock()
+	return algo.Token(hold.Token())
+}
+
+func TestRestoreAheadNeedsMoreThanTake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, ctx := newPinned(t).start("a"), t.Context()
+		for i, c := range []struct {
+			rights []string
+			want   error
+		}{{[]string{"take"}, client.ErrDenied}, {[]string{"take", "voters"}, nil}, {nil, nil}} {
+			secret := sure(p.peers["a"].InviteClientWith(ctx, conch.ClientInvite{Name: "billing", Rights: c.rights}, tester()))(t)
+			remote, token := p.client(client.Config{Credential: secret}), algo.Token(i+3)*1e15
+			sure(remote.Restore(ctx, emptyBackup(1, time.Now()), tester()))(t)
+			_, err := remote.RestoreAheadOfClock(ctx, emptyBackup(token, time.Now()), tester())
+			if raised := p.nextToken() > token; !errors.Is(err, c.want) || raised != (c.want == nil) {
+				t.Errorf("with the rights %q: %v; tokens raised: %v", c.rights, err, raised)
+			}
+		}
+	})
+}
+
+func TestRestoreLeavesRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, ctx := newPinned(t).start("a"), t.Context()
+		a, calls := p.peers["a"], p.paths(p.invite("billing"))["frames"]
+		// A restore skips tokens for the age of the backup.
+		for token, at := range map[algo.Token]time.Time{algo.Token(algo.MaxTime): time.Now(), node.MaxRestored: time.Now(), 1: time.Now().AddDate(-400, 0, 0)} {
+			if _, err := a.RestoreAheadOfClock(ctx, emptyBackup(token, at), tester()); !errors.Is(err, conch.ErrBadBackup) || !strings.Contains(err.Error(), "run out of tokens") {
+				t.Errorf("token %d of %s: %v", token, at, err)
+			}
+		}
+		const request = `"author": {"by": "test"}, "aheadOfClock": true, "token": "%d"`
+		if code, answer := calls.call("Records/Restore", fmt.Sprintf(request, node.MaxRestored+1)); code != connect.CodeInvalidArgument {
+			t.Errorf("an older client gets %v, %s", code, answer)
+		}
+		if env.Open(a).Node.Raise(ctx, node.MaxRestored+1, true) == nil || p.nextToken() > node.MaxRestored {
+			t.Fatal("the tokens were raised over the limit")
+		}
+		_, answer := calls.call("Records/Restore", fmt.Sprintf(request, node.MaxRestored))
+		if token := p.start("b", "c").nextToken(); token <= node.MaxRestored || token > node.MaxRecovered {
+			t.Errorf("the token %d follows a restore at the limit: %s", token, answer)
+		}
+	})
+}
