@@ -16,7 +16,8 @@ type Health struct {
 	// algorithms need all peers.
 	Majority bool `json:"majority"`
 	// Survives is how many more voters may fail before the majority is lost. It is negative if
-	// this peer has no majority now.
+	// this peer has no majority now. If machines join the cluster by invitation, broken links between
+	// the other voters count, too: one of the remaining voters has to reach a majority.
 	Survives int `json:"survives"`
 	// Voters has all voters, sorted by name. It is empty if the peer runs an earlier release, and
 	// then only Ready and Reason are known.

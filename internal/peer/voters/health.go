@@ -15,20 +15,20 @@ import (
 // Health decides whether the peer is ready, and how many failures the cluster survives. It is a pure
 // function, and everything that reports on health shows its result.
 func (s *Survey) Health() view.Health {
-	h := view.Health{Survives: s.survives(s.Configuration), Warnings: slices.Concat(s.moveWarnings(), s.warnings(), s.rightsWarnings(), s.staleWarnings()), Local: s.Local()}
+	h := view.Health{Warnings: slices.Concat(s.moveWarnings(), s.warnings(), s.rightsWarnings(), s.staleWarnings()), Local: s.Local()}
 	var own view.Voter
+	var voting []algo.PeerName
 	for _, m := range s.deciders(s.Configuration) {
 		v := view.Voter{Name: string(m.Name), State: s.state(m), Reason: s.trouble(m)}
-		v.Votes = v.State == view.MemberUp
-		if v.Votes && s.Peers[m.Name].Abstains > 0 {
-			v.Votes = false
-			h.Survives--
+		if v.Votes = v.State == view.MemberUp && s.Peers[m.Name].Abstains <= 0; v.Votes {
+			voting = append(voting, m.Name)
 		}
 		if m.Name == s.Self {
 			own = v
 		}
 		h.Voters = append(h.Voters, v)
 	}
+	h.Survives = s.tolerance(voting)
 	h.Votes, h.Majority = own.Votes, h.Survives >= 0
 	switch _, member := s.Member(s.Self); {
 	case s.Stopped != nil:
@@ -109,8 +109,8 @@ func (s *Survey) missing(c algo.Configuration) []algo.Member {
 	return slices.DeleteFunc(s.deciders(c), func(m algo.Member) bool { return s.state(m) == view.MemberUp })
 }
 
-// survives returns how many more voters of a configuration may fail, once none of them
-// abstains any more.
+// survives returns how many more voters of a configuration may fail before this peer has no majority,
+// once none of them abstains any more.
 func (s *Survey) survives(c algo.Configuration) int {
 	return len(s.deciders(c)) - len(s.missing(c)) - s.needed(c)
 }

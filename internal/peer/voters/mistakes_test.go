@@ -11,6 +11,7 @@ func TestMistakes(t *testing.T) {
 	autopilotMistakes(t)
 	for _, m := range []struct{ what, test, in, old, new string }{
 		{"an invitation is not spent", "Admit", "spend", "c.Invitations[i].Uses--", ""},
+		{"broken links cost no tolerance", "SurvivesEveryPatternOfLinks", "Survey.reached", "linked || !known", "linked || known"},
 		{"an invitation does not expire", "Admit", "spend", "now.Unix() >= invitation.Expires", "false"},
 		{"a name is taken from another address", "Admit", "admit", "known && m.Addr != j.Addr && (m.Key == j.Key && m.Votes || m.Key != j.Key && !slices.Contains(dead, m.Key))", "false"},
 		{"a member's name needs no invitation", "Admit", "admit", "!c.Pins(algo.MemberKey, string(j.Name), j.Key)", "!known"},

@@ -37,28 +37,30 @@ func (s *Survey) addTroubles(h *view.Health) {
 }
 
 // siteTolerance returns in how many sites the voters are that can vote, and the sites without which
-// they are no majority. It returns 0 if one of these voters names no site.
+// none of them reaches a majority. It returns 0 if one of these voters names no site.
 func (s *Survey) siteTolerance() (sites int, critical []string) {
-	votes, all := make(map[string]int), 0
-	for _, m := range s.Members {
-		if m.Votes && s.state(m) == view.MemberUp {
-			votes[s.Peers[m.Name].Site]++
-			all++
-		}
+	votes := make(map[string]int)
+	for _, name := range s.working() {
+		votes[s.Peers[name].Site]++
 	}
 	if votes[""] > 0 {
 		return 0, nil
 	}
 	for _, site := range slices.Sorted(maps.Keys(votes)) {
-		if all-votes[site] < s.needed(s.Configuration) {
+		if !s.quorate(s.outside(site)) {
 			critical = append(critical, site)
 		}
 	}
 	return len(votes), critical
 }
 
+// outside lists the voters that work, apart from those in a site.
+func (s *Survey) outside(site string) []algo.PeerName {
+	return slices.DeleteFunc(s.working(), func(name algo.PeerName) bool { return s.Peers[name].Site == site })
+}
+
 // siteWarnings warns if the cluster could survive the loss of any site, but does not. That takes
-// three sites. A voter that is down has a warning of its own.
+// three sites. A voter that is down has a warning of its own, and so has a broken link.
 func (s *Survey) siteWarnings(h *view.Health) []string {
 	sites := make(map[string]bool)
 	var unnamed []string
@@ -71,13 +73,14 @@ func (s *Survey) siteWarnings(h *view.Health) []string {
 			unnamed = append(unnamed, string(m.Name))
 		}
 	}
+	crowded := slices.IndexFunc(h.CriticalSites, func(site string) bool { return len(s.outside(site)) < s.needed(s.Configuration) })
 	switch {
 	case len(sites) > 0 && len(unnamed) > 0:
 		return []string{fmt.Sprintf("cannot tell whether the cluster survives the loss of a site: the setting site is missing at %s", words.List(unnamed))}
-	case len(sites) < 3 || len(h.CriticalSites) == 0 || len(s.missing(s.Configuration)) > 0:
+	case len(sites) < 3 || crowded < 0 || len(s.missing(s.Configuration)) > 0:
 		return nil
 	}
-	return []string{fmt.Sprintf("too many voters are in the site %s, so locks stop if that site fails; conch voters says how votes move", h.CriticalSites[0])}
+	return []string{fmt.Sprintf("too many voters are in the site %s, so locks stop if that site fails; conch voters says how votes move", h.CriticalSites[crowded])}
 }
 
 // linkWarnings names the members that run but cannot reach each other. Two members without a vote
