@@ -16,6 +16,8 @@ type Presence struct {
 	Site    string          // may be empty
 	Leaving bool            // It is about to stop.
 	Rules   uint64          // the digest of its access rules; 0 if it serves no clients
+	// NoPair means that it does not want to be the second of only two voters.
+	NoPair bool
 }
 
 func (Presence) membership() {}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/peer/join"
 )
 
 // A machine has a disk and an address, and cuts separate machines. It is named after its peer, unless
@@ -100,3 +101,6 @@ func hostOf(addr string) string {
 	host, _, _ := net.SplitHostPort(addr)
 	return host
 }
+
+// Disk returns the part of a machine's disk that package join uses.
+func (w *World) Disk(machine string) join.Disk { return w.disk(machine) }

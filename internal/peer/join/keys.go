@@ -62,12 +62,18 @@ type keys struct {
 	// Had is the latest recorded address that the machine did not lack. Earlier releases drop it, and Copies.
 	Had    string      `json:"had,omitempty"`
 	Copies []knownCopy `json:"copies,omitempty"`
+	// Pairs is set when a machine joins: see Member.Pairs. Earlier releases ignore and drop it.
+	Pairs bool `json:"pairs,omitempty"`
 
 	// Package statedir reads these. Earlier releases ignore them, and leave them out when they write.
 	Machine   string `json:"machine,omitempty"`
 	LockedOut bool   `json:"locked_out,omitempty"`
 	Checksum  string `json:"checksum,omitempty"`
 }
+
+// Pairs reports whether this member wants to be the second of only two voters. One that has joined with
+// an earlier release does not, because its operator may count on switching it off.
+func (m *Member) Pairs() bool { return m.ownKeys().Pairs }
 
 // privateKey is a key on P-256. Its JSON form is the scalar in base64.
 type privateKey struct{ *ecdsa.PrivateKey }

@@ -40,6 +40,6 @@ func (n *Node) Notify() {
 }
 
 func samePresence(a, b *membership.Presence) bool {
-	return a != nil && a.Site == b.Site && a.Leaving == b.Leaving && a.Rules == b.Rules &&
+	return a != nil && a.Site == b.Site && a.Leaving == b.Leaving && a.Rules == b.Rules && a.NoPair == b.NoPair &&
 		slices.Equal(a.Reaches, b.Reaches) && slices.Equal(a.Ungated, b.Ungated)
 }

@@ -152,6 +152,9 @@ func (s *Survey) warnings() (list []string) {
 	default:
 		add("the cluster has only %d of its %d voters: add machines with conch invite", n, want)
 	}
+	if others := s.candidates(); n == 1 && len(others) == 1 && (s.Peers[others[0]].NoPair || s.Peers[others[0]].Absent >= time.Duration(s.TTL)) {
+		add("%s has the only copy of the notes and job records: for a second copy, run conch voters add %s. Locks then need both machines", s.Voters()[0], others[0])
+	}
 	// The links of a member that has just started are still being set up.
 	if _, held := s.choose(); held.action != "" && min(s.Peers[held.broken[0]].Present, s.Peers[held.broken[1]].Present) >= time.Duration(s.TTL) {
 		add("an automatic change is held back until %s and %s can reach each other: %s", held.broken[0], held.broken[1], held.text())

@@ -19,8 +19,8 @@ type scene struct {
 }
 
 // surveyWith is surveyOf for a cluster that pins keys and whose members announce their presence. After
-// the members, "; a/c" breaks a link, "; ab=x" puts members into a site, "; leaving=a" and "; older=a"
-// say that of members, and "; self=b", "; want=5" and "; off" change who looks and the policy.
+// the members, "; a/c" breaks a link, "; ab=x" puts members into a site, "; leaving=a", "; older=a" and
+// "; upgraded=a" say that of members, and "; self=b", "; want=5" and "; off" change who looks and the policy.
 func surveyWith(text string) *Survey {
 	members, rest, _ := strings.Cut(text, ";")
 	s, words := surveyOf("pinned "+members), strings.Fields(rest)
@@ -41,6 +41,7 @@ func surveyWith(text string) *Survey {
 	self, _ := s.Member(s.Self)
 	for _, m := range s.Members {
 		p, said := s.Peers[m.Name], membership.Presence{Leaving: strings.Contains(values["leaving"], string(m.Name))}
+		said.NoPair = strings.Contains(values["upgraded"], string(m.Name))
 		for _, other := range s.Members {
 			if other != m && linked(m, other) {
 				said.Reaches = append(said.Reaches, other.Name)
@@ -145,6 +146,14 @@ func TestAutopilot(t *testing.T) {
 		"a b?; older=b":      "",
 		"a b? c?; older=bc":  "1s: a b c?",
 
+		"a b?; upgraded=ab":           "",
+		"a b?; upgraded=ab leaving=a": "",
+		"a b?; upgraded=a":            "1s: a b",
+		"a b; upgraded=ab":            "",
+		"a b? c?; upgraded=abc":       "1s: a b c?",
+		"a b c?; upgraded=abc":        "1s: a b c",
+		"a b c d?; older=d want=5":    "",
+
 		"a b? c?; older=b":     "1s: a b c?",
 		"a b? c?; older=b b/c": "", // The probe of c shows that b would have no majority.
 	} {
@@ -175,6 +184,7 @@ func TestAutopilotWaits(t *testing.T) {
 		"a spare that is ready goes first":  {peer("c", func(p *Peer) { p.Settled = false }), []scene{{"a b c? d?", long}}, "1s: a b c? d"},
 		"a voter that has not announced":    {peer("b", func(p *Peer) { p.Announced, p.Reaches = false, nil }), []scene{{"a b c d; a/c want=5", long}}, ""},
 		"a silent voter may reach the dead": {peer("b", func(p *Peer) { p.Announced, p.Reaches = false, nil }), []scene{{"a b c- d?", long}}, ""},
+		"a spare that has not announced":    {peer("b", func(p *Peer) { p.Announced, p.Reaches = false, nil }), []scene{{"a b?", long}}, ""},
 		"short outages":                     {usual, []scene{{"a b c- d?", 9 * time.Minute}, {"a b c d?", time.Second}, {"a b c- d?", 9 * time.Minute}}, ""},
 		"time without a majority":           {usual, []scene{{"a b- c- d?", long}, {"a b c- d?", long}}, "1h10m1s: a b c? d?"},
 		"a former voter that is back":       {usual, []scene{{"a b c- d?", time.Minute}, {"a b c? d?", long}}, "1m1s: a b c? d"},

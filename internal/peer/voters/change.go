@@ -39,6 +39,7 @@ type Cluster struct {
 	ClockAhead func(algo.PeerName) (_ time.Duration, known bool)
 	Audit      *audit.Log
 	Site       string // of this peer; may be empty
+	NoPair     bool   // See membership.Presence.
 
 	departure atomic.Pointer[departure] // nil until this peer begins to stop
 	rules     atomic.Uint64             // See SetRules.
@@ -88,7 +89,7 @@ func (c *Cluster) Survey() *Survey {
 		if d != nil {
 			s.StopsIn = time.Until(d.deadline)
 		}
-		own.hear(&membership.Presence{Reaches: s.connected(), Ungated: s.connectedUngated(), Site: c.Site, Leaving: d != nil, Rules: c.rules.Load()})
+		own.hear(&membership.Presence{Reaches: s.connected(), Ungated: s.connectedUngated(), Site: c.Site, Leaving: d != nil, Rules: c.rules.Load(), NoPair: c.NoPair})
 		s.Peers[s.Self] = own
 		c.wasConnected = c.wasConnected || len(own.Reaches) > 0
 		s.WasConnected = c.wasConnected

@@ -203,6 +203,10 @@ func (s *Survey) successors() []algo.PeerName {
 	if len(spares) == 1 && s.Peers[spares[0]].Older && n%2 == 1 && n < s.wanted() && len(s.working()) == n {
 		return nil
 	}
+	// Two voters are both needed, and an upgrade alone must not bring that about.
+	if n == 1 && len(spares) == 1 && (s.Peers[spares[0]].NoPair || !s.Peers[spares[0]].Announced) {
+		return nil
+	}
 	return spares
 }
 

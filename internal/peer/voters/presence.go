@@ -34,13 +34,13 @@ func (c *Cluster) tell() {
 	c.telling.Lock()
 	defer c.telling.Unlock()
 	own := c.Survey().Peers[c.Self]
-	c.Node.Announce(&membership.Presence{Reaches: own.Reaches, Ungated: own.ReachesUngated, Site: own.Site, Leaving: own.Leaving, Rules: own.Rules})
+	c.Node.Announce(&membership.Presence{Reaches: own.Reaches, Ungated: own.ReachesUngated, Site: own.Site, Leaving: own.Leaving, Rules: own.Rules, NoPair: own.NoPair})
 }
 
 // hear takes note of a presence, which may be nil.
 func (p *Peer) hear(m *membership.Presence) {
 	if m != nil {
-		p.Announced, p.Reaches, p.Site, p.Leaving, p.Rules = true, m.Reaches, m.Site, m.Leaving, m.Rules
+		p.Announced, p.Reaches, p.Site, p.Leaving, p.Rules, p.NoPair = true, m.Reaches, m.Site, m.Leaving, m.Rules, m.NoPair
 		p.ReachesUngated = m.Ungated
 	}
 }

@@ -77,6 +77,7 @@ type Peer struct {
 	Announced bool
 	Reaches   []algo.PeerName // the members to which its link is up, sorted
 	Leaving   bool            // It is about to stop.
+	NoPair    bool            // See membership.Presence.
 	Site      string          // the last one that this peer has heard of; may be empty
 	Rules     uint64          // the digest of its access rules, NoRules, or 0 if they are unknown
 	// ReachesUngated lists those in Reaches that are Ungated.

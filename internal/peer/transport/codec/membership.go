@@ -38,6 +38,7 @@ func presence(c *Coder, m membership.Presence) membership.Presence {
 	integer(c, 4, &m.Rules)
 	repeated(c, 5, "ungated", &m.Ungated, membership.MaxMembers, peer)
 	sorted(c, "ungated", m.Ungated, itself)
+	boolean(c, 6, &m.NoPair)
 	if err := membership.CheckSite(m.Site); err != nil {
 		c.refuse("site: %v", err)
 	}

@@ -1194,9 +1194,10 @@ type MembershipPresence struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reaches       []string               `protobuf:"bytes,1,rep,name=reaches,proto3" json:"reaches,omitempty"` // the members to which the sender's link is up, sorted
 	Site          string                 `protobuf:"bytes,2,opt,name=site,proto3" json:"site,omitempty"`
-	Leaving       bool                   `protobuf:"varint,3,opt,name=leaving,proto3" json:"leaving,omitempty"` // It is about to stop.
-	Rules         uint64                 `protobuf:"varint,4,opt,name=rules,proto3" json:"rules,omitempty"`     // the digest of its access rules: 1 if it has none, and 0 if it serves no clients
-	Ungated       []string               `protobuf:"bytes,5,rep,name=ungated,proto3" json:"ungated,omitempty"`  // those in reaches that speak a version below 8, sorted
+	Leaving       bool                   `protobuf:"varint,3,opt,name=leaving,proto3" json:"leaving,omitempty"`             // It is about to stop.
+	Rules         uint64                 `protobuf:"varint,4,opt,name=rules,proto3" json:"rules,omitempty"`                 // the digest of its access rules: 1 if it has none, and 0 if it serves no clients
+	Ungated       []string               `protobuf:"bytes,5,rep,name=ungated,proto3" json:"ungated,omitempty"`              // those in reaches that speak a version below 8, sorted
+	NoPair        bool                   `protobuf:"varint,6,opt,name=no_pair,json=noPair,proto3" json:"no_pair,omitempty"` // It does not want to be the second of only two voters.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1264,6 +1265,13 @@ func (x *MembershipPresence) GetUngated() []string {
 		return x.Ungated
 	}
 	return nil
+}
+
+func (x *MembershipPresence) GetNoPair() bool {
+	if x != nil {
+		return x.NoPair
+	}
+	return false
 }
 
 type MembershipPrepare struct {
@@ -6623,13 +6631,14 @@ const file_peers_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x18\n" +
 	"\amanaged\x18\x03 \x01(\bR\amanaged\x12\x18\n" +
 	"\asettled\x18\x04 \x01(\bR\asettled\x12\x1c\n" +
-	"\tundecided\x18\x05 \x01(\bR\tundecided\"\x8c\x01\n" +
+	"\tundecided\x18\x05 \x01(\bR\tundecided\"\xa5\x01\n" +
 	"\x12MembershipPresence\x12\x18\n" +
 	"\areaches\x18\x01 \x03(\tR\areaches\x12\x12\n" +
 	"\x04site\x18\x02 \x01(\tR\x04site\x12\x18\n" +
 	"\aleaving\x18\x03 \x01(\bR\aleaving\x12\x14\n" +
 	"\x05rules\x18\x04 \x01(\x04R\x05rules\x12\x18\n" +
-	"\aungated\x18\x05 \x03(\tR\aungated\"\\\n" +
+	"\aungated\x18\x05 \x03(\tR\aungated\x12\x17\n" +
+	"\ano_pair\x18\x06 \x01(\bR\x06noPair\"\\\n" +
 	"\x11MembershipPrepare\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12-\n" +
 	"\x06ballot\x18\x02 \x01(\v2\x15.conch.peers.v1.StampR\x06ballot\"\xde\x01\n" +
