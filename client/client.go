@@ -53,7 +53,8 @@ import (
 )
 
 // ErrNoPeer means that no peer answers. Dial and Lock certainly had no effect then. For
-// other operations, the error says whether they may have had one.
+// other operations, the error says whether they may have had one. If a peer has no room for the
+// connection, the error is both ErrNoPeer and ErrTooMany.
 var ErrNoPeer = local.ErrNoPeer
 
 // ErrDenied means that the rules of the peer do not allow an operation, or that the credential is

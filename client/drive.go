@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"time"
 
@@ -122,7 +123,7 @@ func (c *Client) live(ctx context.Context, patient bool) (*session, error) {
 		c.wanted.announce()
 		c.step(failover.Event{Kind: failover.Want})
 		c.await(ctx, &c.changed, func() bool {
-			return usable() || c.rounds != rounds && c.failure != nil && !(patient && unreached(c.failure))
+			return usable() || c.rounds != rounds && c.failure != nil && !(patient && errors.Is(c.failure, ErrNoPeer))
 		})
 	}
 	switch {

@@ -106,12 +106,6 @@ func temporary(err error) bool {
 	return code == 0 || code == connect.CodeUnavailable || code == connect.CodeNotFound
 }
 
-// unreached reports whether an explained error may pass when the client connects again: no peer has
-// answered, or none had room for the connection.
-func unreached(err error) bool {
-	return errors.Is(err, ErrNoPeer) || errors.Is(err, fault.ErrNoConnection)
-}
-
 // unanswered reports whether a call has failed without an answer from the peer.
 func unanswered(err error) bool {
 	code, _ := local.Answer(err)

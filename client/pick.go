@@ -150,7 +150,7 @@ func summarize(targets []target, errs map[target]error) error {
 		err := errs[t]
 		if err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 			err = fmt.Errorf("%w at %s within %s", ErrNoPeer, t, failover.AttemptTime)
-		} else if !unreached(err) {
+		} else if !errors.Is(err, ErrNoPeer) {
 			return err
 		}
 		all = append(all, err)

@@ -146,6 +146,17 @@ def test_a_bad_credential_is_named_but_not_shown(credential, monkeypatch):
         conch.Conch()
 
 
+def test_a_long_host_name_is_no_secret(credential):
+    for addr in (
+        "conch-client-nlb-0123456789abcdef.elb.ap-southeast-2.example.invalid:7420",
+        "conch-client-NLB-0123456789ABCDEF.elb.ap-southeast-2.example.invalid:7420",
+        "conch-client-1.conch-client.billing-production.svc.cluster.example.invalid:7420",
+        "conch-invite-nlb-0123456789abcdef.elb.ap-southeast-2.example.invalid:7420",
+    ):
+        assert not conch._secret.is_in(addr)
+        assert conch._secret.is_in(f"{addr},{credential[:70]}")
+
+
 def test_a_remote_client_is_not_told_to_start_a_peer(credential):
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))

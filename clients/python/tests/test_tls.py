@@ -88,8 +88,9 @@ def test_a_peer_without_room_has_answered(certs, cleanup, secure):
     cleanup.callback(thread.join)
     cleanup.callback(done.set)
     tls = conch.TLS(certs / "billing.pem") if secure else None
-    with pytest.raises(conch.TooMany, match="too many open files"):
+    with pytest.raises(conch.TooMany, match="too many open files") as caught:
         conch.Conch(f"127.0.0.1:{server.getsockname()[1]}", tls=tls)
+    assert isinstance(caught.value, conch.NoPeer)
 
 
 def test_strangers_are_refused(addr, certs):

@@ -53,5 +53,5 @@ func again[T any](cmd *cobra.Command, c *client.Client, watch func(ctx context.C
 // refused says that a peer has answered a call, with an error.
 func refused(err error) bool {
 	return err != nil && !errors.Is(err, client.ErrNoPeer) && !errors.Is(err, client.ErrOtherCluster) &&
-		!errors.Is(err, exit.ErrStopped) && !errors.Is(err, context.Canceled) && !errors.Is(err, fault.ErrNoConnection)
+		!errors.Is(err, exit.ErrStopped) && !errors.Is(err, context.Canceled)
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/internal/sys/label"
 )
@@ -127,7 +126,7 @@ func answers(ctx context.Context, c *client.Client) bool {
 // mayHaveMoved reports whether a call may have failed because the hold around is on its way to
 // another peer.
 func (o *editOptions) mayHaveMoved(err error) bool {
-	kinds := []error{client.ErrNoPeer, conch.ErrNotHeld, conch.ErrSilent, conch.ErrLost, conch.ErrClosed, client.ErrPeerFailed, fault.ErrNoConnection}
+	kinds := []error{client.ErrNoPeer, conch.ErrNotHeld, conch.ErrSilent, conch.ErrLost, conch.ErrClosed, client.ErrPeerFailed}
 	return o.token != 0 && slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 

@@ -68,7 +68,7 @@ func (o *ownerOptions) owning(run func(*cobra.Command, *client.Client) error) fu
 		if _, err = exit.Within(cmd.Context(), c.Invitations); err == nil {
 			err = run(cmd, c)
 		}
-		if errors.Is(err, client.ErrNoPeer) && !errors.Is(err, conch.ErrUndecided) && credential.InEnvironment() {
+		if errors.Is(err, client.ErrNoPeer) && !errors.Is(err, client.ErrTooMany) && !errors.Is(err, conch.ErrUndecided) && credential.InEnvironment() {
 			err = fmt.Errorf("%w. A credential is not enough for %s: run it on a member", err, cmd.CommandPath())
 		}
 		if err != nil {

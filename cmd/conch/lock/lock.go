@@ -266,10 +266,10 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 			failure = errors.Unwrap(err)
 		}
 		absent := errors.Is(err, client.ErrNoPeer) || errors.Is(err, exit.ErrStopped)
-		if !absent && !errors.Is(err, fault.ErrNoConnection) || o.peer.Name != "" || time.Since(o.began) >= patience {
+		if !absent || o.peer.Name != "" || time.Since(o.began) >= patience {
 			break
 		}
-		if first && absent && o.service {
+		if first && !errors.Is(err, fault.ErrNoConnection) && o.service {
 			o.say(fmt.Sprintf("no peer answers at %s yet; waiting up to %s for one", unused.Addr(), patience))
 		}
 		if !retry.Wait(ctx) {

@@ -84,9 +84,22 @@ var shown = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(` + Invitation + `|` + Credential + `)(?:[\w.-](?:(?:[\r\n]|\\[rn])[\s>]*)*){52,}`)
 })
 
+// unlikeHost tells a match of shown from a long host name with the same beginning. A host name has up
+// to 253 bytes, 63 between two dots, and one line. A credential has a version, and then capitals.
+var unlikeHost = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(Invitation + `[^.]{52}|` + Credential + `\d+\..*[A-Z]|.{254}|[\r\n\\]\W*\w`)
+})
+
 // In reports whether a text seems to contain a secret, so that it must not be shown.
-func In(text string) bool { return shown().MatchString(text) }
+func In(text string) bool { return Hide(text) != text }
 
 // Hide shortens each secret in a message to its prefix. Many messages quote an argument or a flag's
 // value, and a user may have put a secret in the wrong place.
-func Hide(message string) string { return shown().ReplaceAllString(message, "$1...") }
+func Hide(message string) string {
+	return shown().ReplaceAllStringFunc(message, func(match string) string {
+		if !unlikeHost().MatchString(match) {
+			return match
+		}
+		return shown().ReplaceAllString(match, "$1...")
+	})
+}

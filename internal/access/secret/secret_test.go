@@ -93,3 +93,22 @@ func TestHide(t *testing.T) {
 		t.Errorf("%s is taken for a secret", path)
 	}
 }
+
+func TestLongAddressIsNoSecret(t *testing.T) {
+	for _, addr := range []string{
+		"conch-client-nlb-0123456789abcdef.elb.ap-southeast-2.example.invalid:7420",
+		"conch-client-NLB-0123456789ABCDEF.elb.ap-southeast-2.example.invalid:7420",
+		"conch-client-1.conch-client.billing-production.svc.cluster.example.invalid:7420",
+		"conch-invite-nlb-0123456789abcdef.elb.ap-southeast-2.example.invalid:7420",
+		"unix:/run/conch-client-" + strings.Repeat("0f", 32) + "/conch.sock",
+	} {
+		if secret.In(addr) {
+			t.Errorf("%s is taken for a secret", addr)
+		}
+		for _, k := range kinds() {
+			if got, want := secret.Hide(addr+","+k.one[:70]), addr+","+k.one[:13]+"..."; got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		}
+	}
+}

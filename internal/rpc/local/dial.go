@@ -300,7 +300,7 @@ func (w *Wire) unusable(why error) error {
 	case w.Invited && errors.Is(why, certs.ErrRefused):
 		return answered{fmt.Errorf("the peer at %s %w", w.addr, credential.ErrRevoked), ErrDenied}
 	case errors.Is(why, fault.ErrNoConnection):
-		return fmt.Errorf("%s: %w", w.addr, unsent{fault.ErrNoConnection})
+		return fmt.Errorf("%s: %w", w.addr, unsent{answered{fault.ErrNoConnection, ErrNoPeer}})
 	case errors.Is(why, errNoAPI):
 		return fmt.Errorf("%w at %s: it may be the port that peers use among themselves; %s", ErrNoPeer, w.addr, clientPort)
 	case IsTCP(w.addr) && speaksNoGRPC(why):

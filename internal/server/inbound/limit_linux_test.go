@@ -87,7 +87,8 @@ func TestReservedDescriptorsAreRefused(t *testing.T) {
 	}
 }
 
-// However a client connects, it learns that the peer is there and has no room.
+// However a client connects, it learns that the peer is there and has no room. A program that only
+// knows ErrNoPeer handles that, too.
 func TestRefusalIsNotSilence(t *testing.T) {
 	authority := certstest.New(t, t.TempDir())
 	program, err := certs.Open(certs.Settings{Cert: authority.Program(t, "report")}, nil)
@@ -122,7 +123,7 @@ func TestRefusalIsNotSilence(t *testing.T) {
 		_, direct := conchv1connect.NewLocksClient(connect.NewClient(wire)).Open(t.Context(), new(conchv1.OpenRequest))
 		_, standard := conchv1connect.NewPeersClient(connect.NewClient(wire)).Get(t.Context(), new(conchv1.GetPeersRequest))
 		for _, err := range []error{wire.Explain(direct), wire.Explain(standard)} {
-			if !errors.Is(err, fault.ErrTooMany) || errors.Is(err, local.ErrNoPeer) {
+			if !errors.Is(err, fault.ErrTooMany) || !errors.Is(err, local.ErrNoPeer) || strings.Contains(err.Error(), "no peer") {
 				t.Errorf("%s: %v", name, err)
 			}
 		}

@@ -9,7 +9,7 @@ import uuid
 
 from ._client import OPEN_TIME, Client
 from ._clock import backoff, format_duration, now
-from ._errors import UNREACHED, CannotTell, ConchError, NoPeer, NotAcquired, Taken, is_temporary
+from ._errors import CannotTell, ConchError, NoConnection, NoPeer, NotAcquired, Taken, is_temporary
 from ._http import BROKEN
 from ._link import Message
 from ._session import TELL_TIME, Session
@@ -49,7 +49,7 @@ async def acquire(client: Client, want: Message, end: float) -> Tenure:
                 raise
             if overloaded and session and await client.leave(session, _OVERLOAD_MIN):
                 continue
-            gone = isinstance(error, UNREACHED) and not (session and session.retired)
+            gone = isinstance(error, NoPeer) and not (session and session.retired)
             if now() >= (end if gone or overloaded else last):
                 raise _too_late(want["lock"], error) from None
         pause = next(pauses)
@@ -65,10 +65,10 @@ async def _pause(client: Client, overloaded: Session | None, seconds: float) -> 
 
 
 def _too_late(lock: str, error: ConchError) -> ConchError:
+    if isinstance(error, NoConnection):
+        return error
     if isinstance(error, NoPeer):
         return NoPeer(str(error))
-    if isinstance(error, UNREACHED):
-        return error
     kind = CannotTell if error.name == "OVERLOADED" else NotAcquired
     return kind(f"lock {lock!r} was not acquired in time: {error}")
 
@@ -152,7 +152,7 @@ async def _await_grant(
                 raise
             shortest = 0 if is_try else _MIN_WAIT
             if isinstance(error.__cause__, BROKEN):
-                with contextlib.suppress(*UNREACHED):
+                with contextlib.suppress(NoPeer):
                     await client.changes.unless(is_over, reconnect())
                 # Only a new connection is worth the rest of the grace.
                 if is_over() or now() >= end and session.link is link:

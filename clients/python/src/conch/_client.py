@@ -15,7 +15,15 @@ from ._address import UNIX, process
 from ._clock import format_duration, now, now_ns, parse_duration, to_ns
 from ._cluster import Cluster, Member
 from ._credential import Refused
-from ._errors import UNREACHED, Closed, ConchError, Denied, NoPeer, OtherCluster, has_ended_session
+from ._errors import (
+    Closed,
+    ConchError,
+    Denied,
+    NoConnection,
+    NoPeer,
+    OtherCluster,
+    has_ended_session,
+)
 from ._events import NEVER, Action, Event
 from ._failover import Machine
 from ._http import Target
@@ -115,7 +123,7 @@ class Client:
         rounds = self._rounds
         if end > now():
             await self._search(
-                lambda: self._rounds > rounds and not isinstance(self._failure, UNREACHED),
+                lambda: self._rounds > rounds and not isinstance(self._failure, NoPeer),
                 end - now(),
             )
 
@@ -353,7 +361,7 @@ class Client:
         failures, self._failures = self._failures, {}
         texts = "; ".join(dict.fromkeys(map(str, failures.values())))
         refusals = [error for error in failures.values() if not isinstance(error, NoPeer)]
-        refusals.sort(key=lambda error: isinstance(error, UNREACHED))
+        refusals += [error for error in failures.values() if isinstance(error, NoConnection)]
         if refusals and self._doubts(refusals[0], failures):
             refusals = []
         failure = self._failure = refusals[0] if refusals else NoPeer(texts or "no peer answers")

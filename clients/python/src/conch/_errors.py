@@ -25,12 +25,8 @@ class TooMany(ConchError):
     code = "resource_exhausted"
 
 
-class NoConnection(TooMany):
+class NoConnection(TooMany, NoPeer):
     """A peer has no room for another connection."""
-
-
-# These errors may pass when the client connects again.
-UNREACHED = (NoPeer, NoConnection)
 
 
 class OtherCluster(ConchError):
@@ -56,6 +52,10 @@ class NotAcquired(ConchError):
     """The lock was not granted in time, or the voters did not confirm its note in time."""
 
     code = "deadline_exceeded"
+
+
+class NoConnectionInTime(NotAcquired, NoConnection):
+    """The peer had no room for a connection until the wait for a note or a record was over."""
 
 
 class Taken(NotAcquired):
@@ -136,4 +136,4 @@ def is_temporary(error: ConchError) -> bool:
     """Report whether the call may succeed when it is repeated, in its session or in a new one."""
     if isinstance(error, Closed):
         return False
-    return isinstance(error, UNREACHED) or error.code in ("unavailable", "not_found")
+    return isinstance(error, NoPeer) or error.code in ("unavailable", "not_found")

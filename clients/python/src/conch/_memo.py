@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from ._clock import backoff, format_duration, now
-from ._errors import ConchError, NoPeer, NotAcquired, is_temporary
+from ._errors import ConchError, NoConnection, NoConnectionInTime, NoPeer, NotAcquired, is_temporary
 from ._grant import Grant, Leg
 from ._link import Message
 from ._waiting import Interrupted, within
@@ -139,6 +139,8 @@ class Memo:
                 if not is_temporary(error) and error.code != "aborted":
                     raise
                 if now() >= end:
+                    if isinstance(error, NoConnection):
+                        raise NoConnectionInTime(f"lock {hold.lock!r}: {error}") from error
                     kind = NoPeer if isinstance(error, NoPeer) else NotAcquired
                     raise kind(f"lock {hold.lock!r}: {error}") from error
             await hold.changes.until(hold.has_ended, min(next(pauses), end - now()))

@@ -11,12 +11,15 @@ INVITATION, CREDENTIAL = "conch-invite-", "conch-client-"
 _MAX_TEXT, _MAX_SECRET = 64 << 10, 16 << 10
 # These are the characters of secrets. A dot stands alone, because it may also end a sentence.
 _WORD = re.compile(r"[\w-]+|\.", re.ASCII)
-_SHOWN = re.compile(rf"(?:{INVITATION}|{CREDENTIAL})(?:[\w.-](?:[\r\n][\s>]*)?){{52}}", re.ASCII)
+_SHOWN = re.compile(rf"(?:{INVITATION}|{CREDENTIAL})(?:[\w.-](?:[\r\n][\s>]*)?){{52,}}", re.ASCII)
+# A host name may begin like a secret. It has up to 253 bytes, 63 between two dots, and one line.
+# A credential has a version, and then capitals.
+_UNLIKE_HOST = re.compile(rf"{INVITATION}[^.]{{52}}|{CREDENTIAL}\d+\..*[A-Z]|.{{254}}|[\r\n]\W*\w")
 
 
 def is_in(text: str) -> bool:
     """Report whether a text seems to contain a secret, so that it must not be shown."""
-    return bool(_SHOWN.search(text))
+    return any(_UNLIKE_HOST.search(match) for match in _SHOWN.findall(text))
 
 
 def find(text: str, prefix: str, whole: Callable[[str], bool]) -> list[str]:

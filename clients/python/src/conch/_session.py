@@ -8,7 +8,7 @@ import contextlib
 from collections.abc import Callable, Iterator
 
 from ._clock import backoff, format_duration, now_ns, parse_duration
-from ._errors import UNREACHED, ConchError, has_ended_session
+from ._errors import ConchError, NoPeer, has_ended_session
 from ._events import Event
 from ._link import MAX_PARALLEL, Link, Message
 from ._loop import spawn, start, urgently
@@ -78,7 +78,7 @@ class Session:
         except ConchError as error:
             if has_ended_session(error):
                 self.end(error)
-            elif link is self.link and (isinstance(error, UNREACHED) or error.name == "CLOSED"):
+            elif link is self.link and (isinstance(error, NoPeer) or error.name == "CLOSED"):
                 self._doubted = True
                 self.prompt()
             raise

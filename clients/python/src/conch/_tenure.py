@@ -10,7 +10,7 @@ import asyncio
 import contextlib
 
 from ._clock import backoff, now, to_ns
-from ._errors import UNREACHED, Closed, ConchError, is_temporary
+from ._errors import Closed, ConchError, NoPeer, is_temporary
 from ._events import Event
 from ._grant import Grant, Leg
 from ._jobs import Run
@@ -168,7 +168,7 @@ class Tenure(Grant):
     async def _send_release(self, session: Session, lost: bool) -> Message | None:
         fields = {"lock": self.lock, "token": str(self.token), "lost": lost}
         for _ in range(_RELEASE_ATTEMPTS):
-            with contextlib.suppress(*UNREACHED):
+            with contextlib.suppress(NoPeer):
                 return await session.call("Release", session.patience, **fields)
         return None
 
