@@ -12,7 +12,7 @@ import (
 // What is asked of the peer when somebody looks, instead of being counted.
 var (
 	ready      = prometheus.NewDesc("conch_ready", "1 if locks can be acquired at this peer now and, if it is a voter, it votes; else 0. /readyz and Peer.Ready say why not.", nil, nil)
-	tolerance  = prometheus.NewDesc("conch_failure_tolerance", "How many more voters may fail before this peer has no majority. Negative if it has none now.", nil, nil)
+	tolerance  = prometheus.NewDesc("conch_failure_tolerance", "How many more voters may fail before this peer, or every remaining voter, has no majority. Negative if this peer has none now.", nil, nil)
 	voterState = prometheus.NewDesc("conch_voter_state", "1 for the state that the voter is in, as this peer sees it: up, down, or wiped if it has lost the directory to which its vote belongs.", []string{"peer", "state"}, nil)
 	trouble    = prometheus.NewDesc("conch_cluster_trouble", "1 if the cluster has too few voters, a broken link, clocks that differ, or too many voters in one site, else 0. Only a peer with a majority can tell.", []string{"kind"}, nil)
 	abstaining = prometheus.NewDesc("conch_abstaining_seconds", "How much longer this peer grants no votes, because it may have forgotten the votes that it granted before its restart; 0 if it grants votes.", nil, nil)
@@ -97,9 +97,6 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 		gauge(ends, float64(s.CertificateEnds.Unix()), s.Name)
 	}
 	for _, p := range s.Peers {
-		if p.Dead && !p.Voter { // A fleet leaves up to a thousand of them behind.
-			continue
-		}
 		if !p.CertificateEnds.IsZero() {
 			gauge(ends, float64(p.CertificateEnds.Unix()), p.Name)
 		}

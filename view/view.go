@@ -114,6 +114,8 @@ type Silent struct {
 	Peer   string    `json:"peer"`
 	Reason string    `json:"reason"`
 	Since  time.Time `json:"since"`
+	// Dead means that the peer has no vote, and is dead as in PeerStatus.
+	Dead bool `json:"dead,omitempty"`
 }
 
 // Lock returns what is known about the named lock. If the view does not include it, the

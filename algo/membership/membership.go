@@ -164,7 +164,9 @@ func (m *Machine) receive(in Input) {
 	}
 	switch msg := in.Message.(type) {
 	case Report:
-		m.peers[in.From] = &msg
+		kept := msg // With a list of the members for each member, memory would grow with their square.
+		kept.Configuration = algo.Configuration{Version: msg.Configuration.Version}
+		m.peers[in.From] = &kept
 		m.learn(msg.Configuration)
 		m.ask(in.From) // It may have been unable to answer until now.
 	case Prepare:
@@ -238,7 +240,7 @@ func (m *Machine) send(to algo.PeerName, msg Message) {
 func (m *Machine) Forget(peer algo.PeerName) { delete(m.peers, peer) }
 
 // Report returns what a peer has last said about itself on its present link, or what this peer
-// would say.
+// would say. Of another peer's configuration, only the version is set.
 func (m *Machine) Report(peer algo.PeerName) (r Report, known bool) {
 	if peer == m.self {
 		return m.own(), true

@@ -189,3 +189,12 @@ func TestAnotherPolicyIsAnotherChange(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestKeepsNoCopyOfAReportedConfiguration(t *testing.T) {
+	m := machine(version(3, 7, "a", "b"))
+	m.Step(membership.Input{Kind: membership.Contact, From: "b"})
+	m.Step(membership.Input{Kind: membership.Receive, From: "b", Message: membership.Report{Configuration: version(3, 7, "a", "b")}})
+	if r, _ := m.Report("b"); r.Configuration.Version != 3 || r.Configuration.Members != nil {
+		t.Errorf("got %+v", r)
+	}
+}

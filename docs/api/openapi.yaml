@@ -2345,6 +2345,9 @@ components:
         since:
           type: string
           format: date-time
+        dead:
+          description: "It has no vote, and no voter has reached it for a long time."
+          type: boolean
     AskRequest:
       type: object
       properties:

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -89,16 +90,28 @@ func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 			return nil
 		})
 	}
-	v, err := exit.Within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, o.lock) })
+	v, jobs, err := lookWithJobs(ctx, c, o.lock, o.lock != "")
 	if err != nil {
 		return exit.NoAnswer(c, err)
 	}
-	seen := o.complete(ctx, c, &v)
+	seen := sight{&v, jobs}
 	if o.json {
 		return o.encode(out, seen)
 	}
 	o.print(show.Fit(out), seen)
 	return nil
+}
+
+// lookWithJobs returns the view of a lock, or of all, and their jobs if those are wanted. It asks for
+// both at once, because each may wait for a peer that has frozen.
+func lookWithJobs(ctx context.Context, c *client.Client, lock string, wanted bool) (v view.View, jobs *view.Jobs, err error) {
+	var listing sync.WaitGroup
+	if wanted {
+		listing.Go(func() { jobs = jobsBeside(ctx, c, lock) })
+	}
+	v, err = exit.Within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, lock) })
+	listing.Wait()
+	return v, jobs, err
 }
 
 // errOutdated ends a watch whose job has changed with time alone.

@@ -73,7 +73,7 @@ func still(v *view.View) *view.View {
 		s.Locks = append(s.Locks, l)
 	}
 	for _, silent := range v.Silent {
-		s.Silent = append(s.Silent, view.Silent{Peer: silent.Peer, Since: then})
+		s.Silent = append(s.Silent, view.Silent{Peer: silent.Peer, Since: then, Dead: silent.Dead})
 	}
 	return &s
 }

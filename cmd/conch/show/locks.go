@@ -3,6 +3,7 @@ package show
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -95,7 +96,7 @@ func join(a, b string) string {
 }
 
 func asFar(v *view.View) string {
-	if len(v.Silent) > 0 {
+	if slices.ContainsFunc(v.Silent, func(s view.Silent) bool { return !s.Dead }) {
 		return ", as far as is known"
 	}
 	return ""
@@ -167,9 +168,12 @@ func leaseText(h *view.Holder, at time.Time) string {
 	return left
 }
 
-// Silent names the peers that do not answer.
+// Silent names the peers that do not answer, apart from dead members without a vote.
 func Silent(out io.Writer, v *view.View) {
 	for _, s := range v.Silent {
+		if s.Dead {
+			continue
+		}
 		fmt.Fprintf(out, "no answer from %s, for %s: %s\n", s.Peer, Age(v.At.Sub(s.Since)), s.Reason)
 	}
 }

@@ -78,7 +78,7 @@ func (c *Cluster) History(ctx context.Context, lock string) (view.History, error
 func (l *listing) fill(ctx context.Context, q algo.Query, visible func(lock string) bool) (_ view.Jobs, next string, err error) {
 	l.list = view.Jobs{Peer: string(l.Self), At: time.Now().Add(-l.Node.ClockAhead()), Jobs: []view.Job{}}
 	l.open = make(map[string]openRun)
-	s := l.scan(q)
+	s := l.skim(q)
 	for !s.done && next == "" {
 		memos, err := s.next(ctx)
 		if err != nil {
@@ -146,7 +146,7 @@ func (l *listing) findEnded(ctx context.Context, q algo.Query) error {
 		return err
 	}
 	last := slices.Max(slices.Collect(maps.Keys(l.open)))
-	for s := l.scan(q); !s.done && s.query.After < last; {
+	for s := l.skim(q); !s.done && s.query.After < last; {
 		memos, err := s.next(ctx)
 		if err != nil {
 			return err

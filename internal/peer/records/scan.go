@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -24,6 +23,11 @@ const pageTries = 3
 
 var errSlow = fmt.Errorf("no answer within %s", pageTime)
 
+// stragglerTime is how long a hasty scan waits for more answers once it has enough.
+const stragglerTime = 200 * time.Millisecond
+
+var errStraggles = errors.New("it answers later than the others")
+
 // scan reads the newest memos of the voters, a page at a time, in the order of their locks.
 //
 // It counts no quorum itself: the algorithm decides whether the answers include every confirmed memo.
@@ -33,6 +37,8 @@ type scan struct {
 	version uint64 // It is that of the voters.
 	query   algo.Query
 	done    bool
+	hasty   bool                          // It does without slow voters if the others know every confirmed memo.
+	late    []algo.PeerName               // the silent voters that it has done without
 	silent  map[algo.PeerName]view.Silent // These voters are not asked again.
 	doubt   error                         // It says why a confirmed memo may be missing, or is nil.
 	highest algo.Token
@@ -45,10 +51,17 @@ func (c *Cluster) scan(q algo.Query) *scan {
 	return s
 }
 
+// skim returns a hasty scan, for a list that somebody is waiting to see.
+func (c *Cluster) skim(q algo.Query) *scan {
+	s := c.scan(q)
+	s.hasty = true
+	return s
+}
+
 // findVoters looks up who votes now, and which of them are down.
 func (s *scan) findVoters() {
 	s.voters, s.version = s.Node.Voters()
-	s.silent = make(map[algo.PeerName]view.Silent)
+	s.silent, s.late = make(map[algo.PeerName]view.Silent), nil
 	for _, p := range s.Node.Standing().Peers {
 		if !p.Up && slices.Contains(s.voters, p.Name) {
 			s.silent[p.Name] = view.Silent{Peer: string(p.Name), Reason: p.Reason, Since: p.Since}
@@ -95,7 +108,7 @@ func (s *scan) page(ctx context.Context) ([]algo.LockMemo, error) {
 	if err != nil {
 		return nil, err
 	}
-	answers := s.askOthers(ctx)
+	answers := s.askOthers(ctx, own)
 	newest := make(map[string]algo.Memo, len(own.List))
 	add := func(list []algo.LockMemo) {
 		for _, m := range list {
@@ -137,17 +150,35 @@ func (s *scan) page(ctx context.Context) ([]algo.LockMemo, error) {
 }
 
 // askOthers asks the other voters for the numbers of their next memos.
-func (s *scan) askOthers(ctx context.Context) []answer {
+func (s *scan) askOthers(ctx context.Context, own algo.Page) []answer {
 	voters := slices.DeleteFunc(slices.Clone(s.voters), func(v algo.PeerName) bool {
 		_, silent := s.silent[v]
 		return silent || v == s.Self
 	})
-	answers := make([]answer, len(voters))
-	var all sync.WaitGroup
-	for i, v := range voters {
-		all.Go(func() { answers[i] = s.ask(ctx, v, true) })
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	arrived := make(chan answer)
+	for _, v := range voters {
+		go func() { arrived <- s.ask(ctx, v, true) }()
 	}
-	all.Wait()
+	pages := make(map[algo.PeerName]algo.Page)
+	if slices.Contains(s.voters, s.Self) {
+		pages[s.Self] = own
+	}
+	answers := make([]answer, len(voters))
+	var impatience *time.Timer
+	for range voters {
+		if s.hasty && impatience == nil && s.Node.Covers(pages) {
+			impatience = time.AfterFunc(stragglerTime, func() { cancel(errStraggles) })
+			defer impatience.Stop()
+		}
+		a := <-arrived
+		if answers[slices.Index(voters, a.voter)] = a; a.err == nil {
+			pages[a.voter] = a.Page
+		} else if errors.Is(a.err, errStraggles) {
+			s.late = append(s.late, a.voter)
+		}
+	}
 	return answers
 }
 
@@ -192,8 +223,8 @@ func (s *scan) advance(answers []answer) {
 // tooFew says which voters cannot tell their memos.
 func (s *scan) tooFew(pages map[algo.PeerName]algo.Page) error {
 	var reasons []string
-	for _, v := range s.silentVoters() {
-		reasons = append(reasons, v.Peer+": "+v.Reason)
+	for _, v := range slices.Sorted(maps.Keys(s.silent)) {
+		reasons = append(reasons, string(v)+": "+s.silent[v].Reason)
 	}
 	for _, v := range s.voters {
 		if pages[v].Blank {
@@ -206,11 +237,14 @@ func (s *scan) tooFew(pages map[algo.PeerName]algo.Page) error {
 	return fault.Errorf(fault.ErrIncomplete, "%v (%s)", fault.ErrIncomplete, strings.Join(reasons, "; "))
 }
 
-// silentVoters lists the voters that have not answered, sorted by name. It is never nil.
+// silentVoters lists the voters that have not answered, sorted by name. It is never nil. A late
+// voter may only be far away, so it is listed only if its answer was needed after all.
 func (s *scan) silentVoters() []view.Silent {
 	list := []view.Silent{}
 	for _, v := range slices.Sorted(maps.Keys(s.silent)) {
-		list = append(list, s.silent[v])
+		if s.doubt != nil || !slices.Contains(s.late, v) {
+			list = append(list, s.silent[v])
+		}
 	}
 	return list
 }

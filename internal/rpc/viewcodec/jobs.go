@@ -28,7 +28,7 @@ func DecodeJobs(r *conchv1.ListJobsResponse) view.Jobs {
 
 func encodeSilent(list []view.Silent) (to []*conchv1.Silent) {
 	for _, s := range list {
-		to = append(to, &conchv1.Silent{Peer: s.Peer, Reason: s.Reason, Since: EncodeTime(s.Since)})
+		to = append(to, &conchv1.Silent{Peer: s.Peer, Reason: s.Reason, Since: EncodeTime(s.Since), Dead: s.Dead})
 	}
 	return to
 }
@@ -36,7 +36,7 @@ func encodeSilent(list []view.Silent) (to []*conchv1.Silent) {
 func decodeSilent(list []*conchv1.Silent) []view.Silent {
 	to := []view.Silent{}
 	for _, s := range list {
-		to = append(to, view.Silent{Peer: s.GetPeer(), Reason: s.GetReason(), Since: DecodeTime(s.GetSince())})
+		to = append(to, view.Silent{Peer: s.GetPeer(), Reason: s.GetReason(), Since: DecodeTime(s.GetSince()), Dead: s.GetDead()})
 	}
 	return to
 }

@@ -839,6 +839,7 @@ type Silent struct {
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"`
+	Dead          bool                   `protobuf:"varint,4,opt,name=dead,proto3" json:"dead,omitempty"` // It has no vote, and no voter has reached it for a long time.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -892,6 +893,13 @@ func (x *Silent) GetSince() *timestamppb.Timestamp {
 		return x.Since
 	}
 	return nil
+}
+
+func (x *Silent) GetDead() bool {
+	if x != nil {
+		return x.Dead
+	}
+	return false
 }
 
 type AskRequest struct {
@@ -1197,11 +1205,12 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"\x05leads\x18\a \x01(\bR\x05leads\"L\n" +
 	"\x04Lent\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x120\n" +
-	"\x05until\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"f\n" +
+	"\x05until\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"z\n" +
 	"\x06Silent\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x120\n" +
-	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"H\n" +
+	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x12\n" +
+	"\x04dead\x18\x04 \x01(\bR\x04dead\"H\n" +
 	"\n" +
 	"AskRequest\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12\x0e\n" +

@@ -90,7 +90,7 @@ func configuration(c *Coder, m algo.Configuration) algo.Configuration {
 }
 
 func member(c *Coder, m algo.Member) algo.Member {
-	required(c, 1, "name", &m.Name, peer)
+	required(c, 1, "name", &m.Name, memberName)
 	optional(c, 2, "addr", &m.Addr, text)
 	boolean(c, 3, &m.Votes)
 	integer(c, 4, &m.ID)
@@ -99,6 +99,18 @@ func member(c *Coder, m algo.Member) algo.Member {
 	boolean(c, 7, &m.NoVote)
 	boolean(c, 8, &m.Rejoined)
 	return m
+}
+
+// memberName is peer for the members of a configuration. Each stream would otherwise remember them all.
+func memberName(c *Coder, name algo.PeerName) algo.PeerName {
+	if !c.decodes {
+		return peer(c, name)
+	}
+	name = algo.PeerName(c.in.bytes)
+	if err := name.Check(); err != nil {
+		c.refuse("%w", err)
+	}
+	return name
 }
 
 func policy(c *Coder, m algo.Policy) algo.Policy {
