@@ -41,6 +41,11 @@
 //
 // To keep a task running on one machine at a time, use [Mutex.Lead].
 //
+// # Outlast an outage or a process
+//
+// With [WithLease], a hold survives minutes without a network or a majority. A [Reservation] keeps a
+// lock from one program to the next.
+//
 // # Embed a peer
 //
 // A long-running service can be a peer itself, and then needs no other process. Get an invitation

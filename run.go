@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/view"
 )
@@ -253,9 +254,11 @@ func (h *Hold) finish(ctx context.Context, err error) error {
 	if err == nil && ctx.Err() != nil {
 		err = lockError(h.Lock(), fmt.Errorf("the run of %q was told to stop, so it does not count as done: %w", h.run.Key, context.Cause(ctx)))
 	}
+	recording, cancel := backoff.Linger(h.Context(), ctx, recordTime) // A long lease must not delay a shutdown.
+	defer cancel()
 	if err == nil {
-		return h.Complete(h.Context())
+		return h.Complete(recording)
 	}
-	_ = h.Fail(h.Context(), err) // Without a record, the run counts as a failure all the same.
+	_ = h.Fail(recording, err) // Without a record, the run counts as a failure all the same.
 	return err
 }

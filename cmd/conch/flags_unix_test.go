@@ -29,45 +29,48 @@ import (
 
 // Commands that share flags are listed together, with the arguments that they need.
 const (
-	jobCommands  = "lock x|hold x|lead y"
-	peerCommands = "peer --config a.toml|config check a.toml"
-	viewCommands = "locks|why x|peers|leader x"
-	editCommands = "jobs forget z|jobs pause z|jobs resume z|note set z text|note rm z"
+	jobCommands   = "lock x|hold x|lead y"
+	peerCommands  = "peer --config a.toml|config check a.toml"
+	viewCommands  = "locks|why x|peers|leader x"
+	editCommands  = "jobs forget z|jobs pause z|jobs resume z|note set z text|note rm z"
+	ownerCommands = "acquire z --for 1m --owner o|renew z --for 1m --owner o|release z --owner o"
 	// changeCommands need a managed cluster, which the fixture is not.
 	changeCommands = "voters add d|voters remove a|voters replace a d|voters address a=$FREE|voters ttl 1m|voters replace-after 1m|voters count 5"
 )
 
 // alwaysUsed lists the flags that take effect whatever else a valid command line has.
 var alwaysUsed = map[string]string{
-	"lock|lead":  "shell command-only kill-after on-ask",
-	jobCommands:  "label ttl json",
-	"lock|hold":  "try and code-not-acquired code-lost",
-	"lead":       "note",
-	peerCommands: "config name voters managed listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every json",
-	viewCommands: "addr watch json",
-	"status":     "addr json check",
-	editCommands: "addr by reason wait json",
-	"jobs":       "addr json check",
-	"jobs pause": "for",
-	"note get":   "addr wait json",
-	"prune":      "addr by reason json notes jobs all",
-	"backup":     "addr by reason",
-	"restore":    "addr by reason json ahead-of-clock",
-	"ask|unlock": "addr by reason json",
-	"unlock":     "force",
-	"ui":         "addr also listen no-browser json",
-	"play":       "site json",
-	"demo":       "peers algorithm discovery seed dir ttl report json play",
-	"sim":        "seed runs algorithm peers ttl duration delay json",
-	"compare":    "algorithms seed deaths",
-	"check":      "json",
-	"version":    "json",
-	"explain":    "lock json follow entry",
-	"diagram":    "output lock entry upkeep json",
-	"report":     "output html summary title author repository lock json",
-	"tls show":   "json",
-	"tls init":   "dir days json",
-	"tls issue":  "dir program renew json",
+	"lock|lead":   "shell command-only kill-after on-ask",
+	jobCommands:   "label ttl json",
+	"lock|hold":   "try and code-not-acquired code-lost",
+	"lead":        "note",
+	peerCommands:  "config name voters managed listen algorithm cluster ttl drift dir tls-cert socket serve admin trace-dir log-format log-level enter-every json",
+	viewCommands:  "addr watch json",
+	"status":      "addr json check",
+	ownerCommands: "addr wait json",
+	editCommands:  "addr by reason wait json",
+	"jobs":        "addr json check",
+	"jobs pause":  "for",
+	"note get":    "addr wait json",
+	"prune":       "addr by reason json notes jobs all",
+	"backup":      "addr by reason",
+	"restore":     "addr by reason json ahead-of-clock",
+	"acquire":     "label try",
+	"ask|unlock":  "addr by reason json",
+	"unlock":      "force now",
+	"ui":          "addr also listen no-browser json",
+	"play":        "site json",
+	"demo":        "peers algorithm discovery seed dir ttl report json play",
+	"sim":         "seed runs algorithm peers ttl duration delay json",
+	"compare":     "algorithms seed deaths",
+	"check":       "json",
+	"version":     "json",
+	"explain":     "lock json follow entry",
+	"diagram":     "output lock entry upkeep json",
+	"report":      "output html summary title author repository lock json",
+	"tls show":    "json",
+	"tls init":    "dir days json",
+	"tls issue":   "dir program renew json",
 
 	"config print|demo prepare|keyring init|keyring rotate|manual": "json",
 	changeCommands:                "addr dry-run json",
@@ -158,6 +161,18 @@ var flagCases = []flagCase{
 	{commands: "lock x|hold x", args: "--rerun --shared", refused: "rerun"},
 	{commands: "lock never|hold never", args: "--rerun --attempts 2 --program report", warned: "attempts program", code: exit.NotAcquired},
 	{commands: "jobs pause z|jobs resume z", args: "--check", refused: "check"},
+	{commands: "lock x|hold x", args: "--lease 5m --owner o", refused: "lease owner"},
+	{commands: "lock x|hold x", args: "--lease 5m --shared", refused: "lease shared"},
+	{commands: "lock x|hold x", args: "--lease 0", refused: "lease"},
+	{commands: "lock x|hold x", args: "--lease 1h -E 0", code: exit.False},
+	{commands: "lock x|hold x|acquire z --for 1m|renew z --for 1m|release z", args: "--owner=", refused: "owner"},
+	{commands: "acquire z|renew z", args: "--owner o", refused: "for"},
+	{commands: "acquire z|renew z", args: "--owner o --for 721h", refused: "for"},
+	{commands: "acquire z --for 1m", args: tlsArgs, warned: tlsFlags, code: exit.False},
+	{commands: "renew z --for 1m --owner o", args: tlsArgs, warned: tlsFlags, code: exit.Lost},
+	{commands: "release z --owner o", args: tlsArgs, warned: tlsFlags},
+	{commands: ownerCommands, args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
+	{commands: ownerCommands, args: "--addr unix:nowhere --credential-file missing", warned: "credential-file", refused: "credential-file"},
 	{commands: "lock x|hold x", args: "--take 2", refused: "take"},
 	{commands: "lock x|hold x", args: "--exclusive --shared", refused: "exclusive shared"},
 

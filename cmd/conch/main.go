@@ -60,7 +60,7 @@ func rootCommand() *cobra.Command {
 	add("Start here",
 		setup.Init(peer.Run), setup.Join(peer.Run), lock.Lock(), ask.Status(), ask.Jobs())
 	add("Use locks",
-		lock.Hold(), lock.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
+		lock.Acquire(), lock.Renew(), lock.Release(), lock.Hold(), lock.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
 	add("Manage the cluster",
 		ask.Invite(), ask.Remove(), ask.Leave(), ask.Peers(), ask.Voters(), ask.Backup(), ask.Restore(), ask.Prune())
 	add("Run and secure a peer",

@@ -15,6 +15,8 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -24,6 +26,7 @@ type steerOptions struct {
 	local settings.Client
 	lock  string // the argument
 	force bool
+	now   bool
 	json  bool
 	token uint64
 }
@@ -65,6 +68,8 @@ func Unlock() *cobra.Command {
 			"longer renewed. The next waiter gets the lock when the holder has released it or the lease\n" +
 			"has ended, and never before. The peers record this in audit.log, in their state directories.\n\n" +
 			"If the holder's peer is down, you do not need this command: the lease ends by itself.\n\n" +
+			"A lock from --lease or conch acquire stays reserved for the rest of its time, even if its owner\n" +
+			"is dead. --now frees it at once. If the owner still works, the lock then has two holders.\n\n" +
 			"The exit code is 1 if no hold was ended, and 69 if no peer answers.",
 		Example: "  conch unlock --force nightly-report --reason 'it has hung since midnight'",
 		Args:    cobra.MatchAll(oneLock(&o.lock), o.checkAuthor, o.checkForce),
@@ -72,6 +77,7 @@ func Unlock() *cobra.Command {
 	}
 	o.add(cmd, "the reason, shown to the holder and recorded in the audit log")
 	cmd.Flags().BoolVar(&o.force, "force", false, "end the hold, whatever its program is doing")
+	cmd.Flags().BoolVar(&o.now, "now", false, "free a reserved lock at once; you vouch that its owner's work has stopped")
 	cmd.Flags().Uint64Var(&o.token, "token", 0, "end only the hold with this token (default: the current hold)")
 	return cmd
 }
@@ -107,15 +113,21 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	h, err := exit.Within(cmd.Context(), func(ctx context.Context) (view.Holder, error) {
 		if o.token == 0 {
 			exit.Ignored(cmd, "if it is 0: the current hold is ended, whatever its token", "token")
-			return c.EndAnyHold(ctx, o.lock, o.request)
 		}
-		return c.EndHold(ctx, o.lock, conch.Token(o.token), o.request)
+		return c.ForceUnlock(ctx, o.lock, conch.Force{Token: conch.Token(o.token), Now: o.now}, o.request)
 	})
 	if err != nil {
 		return steered(c, err)
 	}
+	if h.Reservation == nil {
+		exit.Ignored(cmd, "for a lock that is not reserved: its short lease runs out", "now")
+	}
 	if o.json {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(h)
+	}
+	if h.Reservation != nil {
+		fmt.Fprintln(cmd.OutOrStdout(), o.endedReservation(h))
+		return nil
 	}
 	what, when := "The lock", "when the holder releases it"
 	if h.Share != "" {
@@ -126,6 +138,21 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "%s: ending the hold of %s at peer %s, with token %d. %s is free %s.\n", o.lock, cmp.Or(h.Label, "a client"), h.Peer, h.Token, what, when)
 	return nil
+}
+
+// endedReservation says what conch unlock has done to a reserved lock.
+func (o *steerOptions) endedReservation(h view.Holder) string {
+	r := h.Reservation
+	whose := fmt.Sprintf("the reservation of %s, with token %d", cmp.Or(r.Label, "a client"), r.Token)
+	switch {
+	case o.now && h.IsReservation():
+		return fmt.Sprintf("%s: removed %s. The lock is free.", o.lock, whose)
+	case o.now:
+		return fmt.Sprintf("%s: removed %s. The lock is free when the step at peer %s has ended, in %s at the latest.", o.lock, whose, h.Peer, show.Precise(time.Until(h.Deadline)))
+	}
+	return fmt.Sprintf("%s: ending %s. The lock is free when the owner releases it, or in %s.\n"+
+		"If the owner's work has stopped: conch unlock --force %s --now --token %d --reason %s",
+		o.lock, whose, age.Format(time.Until(r.Until)), words.ForShell(o.lock), r.Token, words.ForShell(o.request.Reason))
 }
 
 // steered gives a refusal of the peer's its exit code: a peer was there.

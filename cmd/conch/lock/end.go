@@ -27,6 +27,12 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	case errors.Is(err, errItself):
 	case errors.Is(err, conch.ErrSelfDeadlock): // With --code-not-acquired 0, the job around would succeed.
 		return exit.With(exit.NotAcquired, text)
+	case errors.Is(err, conch.ErrNotReserved):
+		return exit.With(o.codeLost, text)
+	case errors.Is(err, conch.ErrLeaseLength):
+		return exit.With(exit.Misused, text)
+	case errors.Is(err, conch.ErrReservationsUnsupported):
+		return exit.With(exit.False, text)
 	case errors.Is(err, conch.ErrNoJob):
 		return exit.With(exit.NotAcquired, fmt.Errorf("%w; conch jobs lists the names of the jobs", text))
 	case errors.Is(err, conch.ErrNotAcquired) && errors.Is(err, conch.ErrNoRecord): // Nobody else runs it.
@@ -93,8 +99,11 @@ func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 	}
 	switch {
 	case r.Lost, errors.Is(unlocked, conch.ErrLost): // perhaps before the command was started
-		lost := hold.lost()
-		return exit.With(o.codeLost, fmt.Errorf("lock %q was lost while the command ran: %w%s", lost.Lock(), cmp.Or(o.local.Refusal(), why(lost)), left))
+		lost, refusal := hold.lost(), o.local.Refusal()
+		if refusal == nil {
+			left += o.leaseAdvice(lost)
+		}
+		return exit.With(o.codeLost, fmt.Errorf("lock %q was lost while the command ran: %w%s", lost.Lock(), cmp.Or(refusal, why(lost)), left))
 	case r.Err != nil:
 		return exit.With(r.Code, r.Err)
 	case r.TimedOut:

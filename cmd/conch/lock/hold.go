@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/internal/text/plain"
 )
@@ -47,7 +48,7 @@ func Hold() *cobra.Command {
 	o.addHolder(cmd)
 	o.addRequest(cmd)
 	cmd.Flag("max-time").Usage = "end the hold after this time, and exit with 124"
-	cmd.Annotations = map[string]string{exit.Everyday: "wait try shared slots label"}
+	cmd.Annotations = map[string]string{exit.Everyday: "wait try lease shared slots label"}
 	return cmd
 }
 
@@ -181,7 +182,7 @@ func (o *lockOptions) keep(ctx context.Context, hold *held, in *programInput) er
 
 func (o *lockOptions) lostError(hold *held) error {
 	lost := hold.lost()
-	return exit.With(o.codeLost, fmt.Errorf("lock %q was lost: %w", lost.Lock(), why(lost)))
+	return exit.With(o.codeLost, fmt.Errorf("lock %q was lost: %w%s", lost.Lock(), why(lost), o.leaseAdvice(lost)))
 }
 
 // reportLoss tells the program that the hold has ended with err, and returns err.
@@ -202,7 +203,9 @@ func (o *lockOptions) recordInput(hold *held, done bool) {
 		return
 	}
 	var err error
-	if ctx := hold.Hold.Context(); done {
+	ctx, cancel := backoff.Linger(hold.Hold.Context(), o.cmd.Context(), recordTime)
+	defer cancel()
+	if done {
 		err = hold.Complete(ctx)
 	} else {
 		o.say(fmt.Sprintf("lock %q: %v, so %q counts as failed", hold.Lock(), errNoSuccess, hold.Key()))

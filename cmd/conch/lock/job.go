@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/sys/clock"
 	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/internal/sys/label"
@@ -87,7 +88,7 @@ func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, err
 	j := &lockJob{options: o, asks: make(chan syscall.Signal)}
 	spec := command.Spec{Args: words, Shell: o.shell, CommandOnly: o.commandOnly, KillAfter: o.killAfter, Signals: j.asks, Warn: o.say, Keeper: []string{keeperCommand}, Timer: clock.Timer}
 	spec.Service, spec.Reloads = o.service, func() bool { return exit.Reloads(cmd.Context()) }
-	spec.MaxTime = o.maxTime
+	spec.MaxTime, spec.LongLease = o.maxTime, o.reserve.lease != 0
 	spec.Listening = func() { exit.LendSignals(cmd.Context(), true) }
 	var err error
 	j.program, err = spec.Resolve()
@@ -102,6 +103,9 @@ func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, err
 
 // describe completes what others see of the holder with defaults, and with the caller's span.
 func (o *lockOptions) describe(holder, program string) {
+	if o.reserve.owner != "" {
+		holder = reservation.Label(o.reserve.owner, holder)
+	}
 	o.label = cmp.Or(o.label, holder)
 	o.once.program = cmp.Or(label.Printable(o.once.program), program)
 	if o.trace = os.Getenv(traceEnv); o.trace != "" && !isTraceparent(o.trace) {
@@ -127,7 +131,7 @@ func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, u
 	result = j.program.Run(ctx, hold, env...)
 	exit.LendSignals(ctx, false)
 	result.Ours = result.Ours || exit.SentToUs(ctx, result.Signal)
-	failed := j.options.once.record(hold, result, j.options.say)
+	failed := j.options.once.record(ctx, hold, result, j.options.say)
 	if unlocked = hold.Unlock(); failed {
 		unlocked = nil // the user knows
 	}

@@ -58,6 +58,7 @@ type lockOptions struct {
 	trace           string         // the span in which it runs, as in a traceparent header
 	once            onceFlags
 	share           shareFlags
+	reserve         reserveFlags
 	teller
 }
 
@@ -68,25 +69,23 @@ func Lock() *cobra.Command {
 		Use:   "lock NAME [flags] -- CMD [ARGS...]",
 		Short: "Run a command while holding a lock",
 		Long: "Wait for a lock, run a command while holding it, and release it. The command finds the\n" +
-			"fencing token in $" + tokenEnv + ". It keeps the lock if the peer restarts quickly. If the lock\n" +
+			"fencing token in $" + tokenEnv + ". With --lease, the lock outlasts an outage. If the lock\n" +
 			"is lost, the command and its children are ended before anybody else can get the lock.\n\n" +
 			"With --schedule, --every or --once, the command is skipped if it has already succeeded on\n" +
 			"any machine. Conch does not start jobs: use cron or a timer on each machine. To run a failed\n" +
-			"job again, give --rerun and the command from the crontab; the schedule is not needed. A\n" +
-			"program that takes the lock itself fails inside --rerun: start that program directly.\n\n" +
+			"job again, give --rerun and the command from the crontab; the schedule is not needed.\n\n" +
 			"The exit code is that of the command. Otherwise it is 64 for bad usage, 69 if no peer\n" +
 			"answers, 73 if the lock was not acquired, 74 if it was lost, and 124 after --max-time. It is\n" +
 			"also 73 if a job has no attempts left, or has --once and is paused.",
-		Example: "  conch lock nightly-report -- ./report.sh\n" +
+		Example: "  conch lock deploy --wait 10m -c 'git pull && make deploy'\n" +
 			"  conch lock nightly-report --schedule '0 3 * * 1-5' --zone Europe/Berlin -- ./report.sh\n" +
-			"  conch lock nightly-report --rerun -- ./report.sh\n" +
-			"  conch lock deploy --wait 10m -c 'git pull && make deploy'",
+			"  conch lock nightly-report --rerun -- ./report.sh",
 		Args: exit.ArgsUpTo(exit.Many, "a lock"),
 		RunE: func(cmd *cobra.Command, args []string) error { return runLock(cmd, &o, args) },
 	}
 	o.addJob(cmd)
 	o.addRequest(cmd)
-	cmd.Annotations = map[string]string{exit.Everyday: "wait try shell schedule zone once max-time rerun shared label"}
+	cmd.Annotations = map[string]string{exit.Everyday: "wait try shell schedule zone once lease max-time rerun shared label"}
 	return cmd
 }
 
@@ -128,12 +127,13 @@ func (o *lockOptions) addRequest(cmd *cobra.Command) {
 	f.IntVar(&o.codeLost, "code-lost", exit.Lost, "exit code if the lock was lost")
 	o.once.add(cmd)
 	o.share.add(cmd)
+	o.reserve.add(cmd)
 }
 
 // check finds what is wrong with the flags and the name of the lock, and returns that name. If the
 // arguments are wrong, too, it reports that in place of the errors that follow from it.
 func (o *lockOptions) check(cmd *cobra.Command, typed string, wrongArgs error) (name string, err error) {
-	if err := cmp.Or(o.once.check(cmd), o.share.check(cmd), wrongArgs); err != nil {
+	if err := cmp.Or(o.once.check(cmd), o.share.check(cmd), o.reserve.check(cmd), wrongArgs); err != nil {
 		return "", err
 	}
 	switch {
@@ -300,7 +300,7 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 		defer line.end()
 		options = append(options, conch.WithProgress(line.tell))
 	}
-	first := o.share.mutex(from, name).With(options...)
+	first := o.share.mutex(from, name).With(options...).With(o.reserve.options(name, say)...)
 	if o.once.isJob() {
 		slow, end := o.once.slow(say)
 		defer end()
@@ -310,16 +310,21 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	for _, other := range o.share.and {
 		others = append(others, from.Mutex(other).With(options...))
 	}
-	return o.await(ctx, first, others)
+	var hold *held
+	err := o.await(ctx, func(ctx context.Context, try bool) (err error) {
+		hold, err = take(ctx, try, first, others)
+		return err
+	})
+	return hold, err
 }
 
 // await takes the locks within the time that --try or --wait allows.
-func (o *lockOptions) await(ctx context.Context, first *conch.Mutex, others []*conch.Mutex) (*held, error) {
+func (o *lockOptions) await(ctx context.Context, take func(ctx context.Context, try bool) error) error {
 	end := o.began.Add(o.wait)
 	if o.try || o.wait > 0 && time.Until(end) < shortWait {
-		hold, err := take(ctx, true, first, others)
+		err := take(ctx, true)
 		if busy := errors.Is(err, conch.ErrTaken) || errors.Is(err, client.ErrPeerFailed); o.try || !busy {
-			return hold, err
+			return err
 		}
 	}
 	if o.wait > 0 {
@@ -328,8 +333,8 @@ func (o *lockOptions) await(ctx context.Context, first *conch.Mutex, others []*c
 		defer cancel()
 	}
 	for { // The command has not started, so a lock that is lost with its peer can be taken again.
-		if hold, err := take(ctx, false, first, others); !errors.Is(err, client.ErrPeerFailed) {
-			return hold, err
+		if err := take(ctx, false); !errors.Is(err, client.ErrPeerFailed) {
+			return err
 		}
 	}
 }

@@ -27,6 +27,7 @@ func program() *cobra.Command {
 	root := &cobra.Command{Use: "conch"}
 	root.AddCommand(peer.Command(), peer.ConfigCommand(), Lock(), Hold(), Lead(), ask.Leader(), ask.Status(), ask.Locks(), ask.Why(), ask.Peers(), ask.Ask(), ask.Unlock(), ask.UI())
 	root.AddCommand(ask.Jobs(), ask.Note(), ask.Backup(), ask.Restore(), ask.Voters(), ask.Invite(), ask.Remove(), ask.Leave())
+	root.AddCommand(Acquire(), Renew(), Release())
 	return root
 }
 

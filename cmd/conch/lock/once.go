@@ -2,6 +2,7 @@ package lock
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/view"
 )
@@ -175,8 +177,7 @@ func programOf(words []string, shell bool) string {
 
 // options returns those of the lock that has the run.
 func (o *onceFlags) options(lock string, say func(string)) []conch.Option {
-	warn := func(text string) { say(fmt.Sprintf("lock %q: %s", lock, text)) }
-	return append([]conch.Option{conch.WithProgram(o.program), conch.WithWarnings(warn)}, o.run...)
+	return append([]conch.Option{conch.WithProgram(o.program), warnings(lock, say)}, o.run...)
 }
 
 // slowTime is how long voters may take to say whether something is done before the user hears
@@ -213,12 +214,16 @@ func (f failure) ExitCode() int { return f.code }
 
 // record records the result of a command. It says whether that was in vain: the command has done
 // its work, or not, whatever becomes of the hold.
-func (o *onceFlags) record(hold *held, r command.Result, say func(string)) (failed bool) {
+func (o *onceFlags) record(stopped context.Context, hold *held, r command.Result, say func(string)) (failed bool) {
 	if !o.isJob() || r.Lost { // A run that leaves no result counts as a failure.
 		return false
 	}
 	var err error
-	ctx := hold.Hold.Context() // The wait is short, so a signal need not end it.
+	ctx, cancel := backoff.Linger(hold.Hold.Context(), stopped, recordTime)
+	defer cancel()
+	if r.Told {
+		defer time.AfterFunc(recordTime, cancel).Stop()
+	}
 	switch {
 	case r.TimedOut:
 		err = hold.Fail(ctx, failure{howEnded(r), exit.TimedOut})

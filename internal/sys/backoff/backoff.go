@@ -31,3 +31,17 @@ func (b *Backoff) Wait(ctx context.Context) bool {
 	}
 	return ctx.Err() == nil
 }
+
+// Linger returns a context for last attempts. It ends with ctx, or some time after stopped has ended.
+func Linger(ctx, stopped context.Context, after time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	forget := context.AfterFunc(stopped, func() {
+		if (&Backoff{Min: after, Max: after}).Wait(ctx) {
+			cancel(context.DeadlineExceeded)
+		}
+	})
+	return ctx, func() {
+		forget()
+		cancel(context.DeadlineExceeded)
+	}
+}

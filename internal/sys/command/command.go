@@ -93,6 +93,9 @@ type Spec struct {
 	// KillAfter is how long the command may take to end after SIGTERM, until
 	// SIGKILL. The end of the lease may leave it less. Zero: no SIGTERM.
 	KillAfter time.Duration
+	// LongLease says that the lease has time to spare, so the margin before its end does not count
+	// against KillAfter.
+	LongLease bool
 	// MaxTime is how long the command may run. Then it is ended with everything that it has
 	// started, as KillAfter says. Zero: no limit.
 	MaxTime time.Duration

@@ -70,7 +70,7 @@ type runner struct {
 // SIGTERM. Each of env is NAME=VALUE and replaces what the environment has.
 func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	r := &runner{
-		spec: c.spec, hold: hold, renewed: hold.Renewed(), watch: watch{killAfter: c.spec.KillAfter},
+		spec: c.spec, hold: hold, renewed: hold.Renewed(), watch: watch{long: c.spec.LongLease, killAfter: c.spec.KillAfter},
 		signals: make(chan os.Signal, 64), children: make(chan os.Signal, 1), killed: make(map[int]bool), passed: make(map[syscall.Signal]bool),
 		keeper: keeper{args: c.spec.Keeper},
 	}

@@ -30,6 +30,7 @@ const (
 // comes in, so that each case can be tried.
 type watch struct {
 	killAfter time.Duration
+	long      bool          // as Spec.LongLease
 	ttl       time.Duration // as Hold.TTL
 	longest   time.Duration // the longest the lease was seen to last, and at most ttl
 	asked     time.Time     // when the order became finish; zero if it is carryOn
@@ -46,6 +47,9 @@ func (w *watch) look(now, deadline time.Time, ended bool) (order, time.Time) {
 		w.longest = min(w.longest, w.ttl)
 	}
 	grace := max(w.margin(), min(w.killAfter, w.longest/3))
+	if w.long {
+		grace = w.margin() + min(w.killAfter, w.ttl/3)
+	}
 	if begin := deadline.Add(-grace); !ended && (!leased || now.Before(begin)) {
 		// A lease that is renewed after all takes the threat of SIGKILL away. SIGTERM
 		// is not taken back: the command may end or not, as it likes.

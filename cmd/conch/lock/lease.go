@@ -1,0 +1,90 @@
+package lock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/rpc/fault"
+)
+
+// reserveFlags ask for a long lease, or name the owner of a detached lock.
+type reserveFlags struct {
+	lease time.Duration
+	owner string
+}
+
+func (o *reserveFlags) add(cmd *cobra.Command) {
+	cmd.Flags().DurationVar(&o.lease, "lease", 0, "keep the lock through an outage of nearly this length, such as 5m")
+	o.addOwner(cmd, "run as a step under the lock that conch acquire has given this `name`")
+}
+
+// addOwner adds --owner. It is no string flag, because an empty string flag only gets a warning.
+func (o *reserveFlags) addOwner(cmd *cobra.Command, usage string) {
+	cmd.Flags().Func("owner", usage, func(name string) error {
+		o.owner = name
+		return nil
+	})
+}
+
+// check finds what is wrong with the flags. The peer checks the lease against its TTL.
+func (o *reserveFlags) check(cmd *cobra.Command) (err error) {
+	f := cmd.Flags()
+	for _, pair := range [][2]string{
+		{"lease", "owner"}, {"lease", "shared"}, {"lease", "slots"}, {"lease", "and"}, {"lease", "on-ask"},
+		{"owner", "shared"}, {"owner", "slots"}, {"owner", "and"},
+	} {
+		if f.Changed(pair[0]) && f.Changed(pair[1]) {
+			return exit.Usage("--%s does not work with --%s: use only one", pair[0], pair[1])
+		}
+	}
+	if f.Changed("lease") && reservation.CheckLength(o.lease) != nil {
+		return exit.Usage("--lease %s: use from four times the cluster's TTL, which is %s by default, to 720h", o.lease, 4*conch.DefaultTTL)
+	}
+	if f.Changed("owner") {
+		if o.owner, err = reservation.OwnerName(o.owner); err != nil {
+			return exit.Usage("--owner: %w", err)
+		}
+	}
+	return nil
+}
+
+// options returns those of the command's lock.
+func (o *reserveFlags) options(lock string, say func(string)) []conch.Option {
+	switch {
+	case o.lease != 0:
+		return []conch.Option{conch.WithLease(o.lease), warnings(lock, say)}
+	case o.owner != "":
+		return []conch.Option{conch.WithOwner(o.owner)}
+	}
+	return nil
+}
+
+// warnings returns the option that tells the user of the warnings about a lock.
+func warnings(lock string, say func(string)) conch.Option {
+	return conch.WithWarnings(func(text string) { say(fmt.Sprintf("lock %q: %s", lock, text)) })
+}
+
+// leaseAdvice names --lease, as the end of a sentence, if the flag could have prevented a loss.
+func (o *lockOptions) leaseAdvice(lost *conch.Hold) string {
+	cause := context.Cause(lost.Context())
+	by, _ := lost.AskedBy()
+	forced := errors.Is(cause, fault.ErrRevoked) || by != "" && !errors.Is(cause, client.ErrPeerFailed)
+	excluded := slices.ContainsFunc([]string{"lease", "owner", "shared", "slots", "and", "on-ask", "name"}, o.cmd.Flags().Changed)
+	if forced || excluded || o.service || errors.Is(cause, client.ErrDenied) {
+		return ""
+	}
+	return "; in a cluster from conch init, --lease 5m keeps a lock through an outage of four minutes"
+}
+
+// recordTime is how long a command that was told to stop still waits to record its result. Otherwise
+// that wait lasts until a long lease ends.
+const recordTime = 15 * time.Second
