@@ -1,0 +1,127 @@
+package reservation
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/rpc/fault"
+)
+
+var owner = Selector{Owner: "build"}
+
+func writer(p Purpose, token algo.Token) Writer {
+	return Writer{Claim: Claim{Purpose: p, Selector: owner}, Token: token, Random: uint64(token) << 1}
+}
+
+func apply(t *testing.T, a Action, stored *Reservation, w Writer) *Reservation {
+	t.Helper()
+	r, err := Change{Action: a, Selector: owner, Length: time.Minute}.Apply(stored, w)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func TestOnlyPlainCallersPassAtOnce(t *testing.T) {
+	for sight, want := range map[Sight]bool{
+		{}:                             true,
+		{Unknown: true}:                true,
+		{Marked: true}:                 true,
+		{Marked: true, Unknown: true}:  false,
+		{Marked: true, Reserved: true}: false,
+	} {
+		for p := Plain; p <= ToStep; p++ {
+			if got := (Claim{Purpose: p}).PassesAtOnce(sight); got != (want && p == Plain) {
+				t.Errorf("purpose %d with %+v: %v", p, sight, got)
+			}
+		}
+	}
+}
+
+func TestAdmit(t *testing.T) {
+	own := HashOf(owner.Owner)
+	stored := []*Reservation{nil, {Owner: own}, {Owner: own, Closed: true}, {Owner: HashOf("other")}, {Closed: true}}
+	waits, gone := ErrReserved, fault.ErrNotReserved
+	for p, want := range map[Purpose][]error{
+		Plain:   {nil, waits, waits, waits, waits},
+		ToBegin: {nil, nil, waits, waits, waits},
+		ToVisit: {gone, nil, nil, gone, gone},
+		ToStep:  {gone, nil, gone, gone, gone},
+	} {
+		for i, r := range stored {
+			if err := (Claim{Purpose: p, Selector: owner}).Admit(r); !errors.Is(err, want[i]) {
+				t.Errorf("purpose %d, reservation %d: got %v, want %v", p, i, err, want[i])
+			}
+		}
+	}
+}
+
+func TestTokensAndNonces(t *testing.T) {
+	first := apply(t, Begin, nil, writer(ToBegin, 1))
+	again := apply(t, Begin, first, writer(ToBegin, 2))
+	renewed := apply(t, Renew, again, writer(ToVisit, 3))
+	if again.Token != 2 || renewed.Token != 2 || again.Nonce == first.Nonce || renewed.Nonce == again.Nonce {
+		t.Errorf("got\n%+v\n%+v\n%+v", first, again, renewed)
+	}
+	if _, err := (Change{Action: Begin, Selector: owner}).Apply(first, writer(ToStep, 4)); err == nil {
+		t.Error("a step has begun a reservation")
+	}
+}
+
+func TestRenewalNeedsAnOpenReservation(t *testing.T) {
+	closed := apply(t, Close, apply(t, Begin, nil, writer(ToBegin, 1)), writer(ToVisit, 2))
+	for _, stored := range []*Reservation{nil, closed, {Owner: HashOf("other")}} {
+		if r, err := (Change{Action: Renew, Selector: owner}).Apply(stored, writer(ToVisit, 3)); !errors.Is(err, fault.ErrNotReserved) {
+			t.Errorf("%+v was renewed: %+v, %v", stored, r, err)
+		}
+	}
+}
+
+func TestExpiryComparesTheNonce(t *testing.T) {
+	first := apply(t, Begin, nil, writer(ToBegin, 1))
+	expire := Change{Action: Remove, Selector: Selector{Nonce: first.Nonce}}
+	for stored, want := range map[*Reservation]bool{first: true, apply(t, Renew, first, writer(ToVisit, 2)): false} {
+		if r, err := expire.Apply(stored, writer(ToVisit, 3)); err != nil || r.Closed != want || expire.Removes(r) != want {
+			t.Errorf("%+v has become %+v: %v", stored, r, err)
+		}
+	}
+}
+
+func TestTimers(t *testing.T) {
+	const minute = algo.Instant(time.Minute)
+	var timers Timers
+	due := func(now algo.Instant, want ...string) {
+		t.Helper()
+		if got, _ := timers.Due(now); !slices.Equal(got, want) {
+			t.Fatalf("due after %s: %v, want %v", time.Duration(now), got, want)
+		}
+	}
+	saw := func(lock string, number algo.Token, nonce uint64, now algo.Instant) {
+		timers.Saw(lock, number, &Reservation{Nonce: nonce, Length: 10 * time.Minute, Client: HashOf(lock)}, now, 100_000)
+	}
+	saw("noted", 1, 1, 0)
+	saw("renewed", 1, 1, 0)
+	saw("released", 1, 1, 0)
+	saw("noted", 2, 1, minute)
+	saw("renewed", 3, 2, minute)
+	timers.Saw("renewed", 2, nil, minute, 0)
+	timers.Saw("released", 2, nil, minute, 0)
+	if got := timers.Usage("noted"); got != (Usage{1, 2}) {
+		t.Errorf("usage: %+v", got)
+	}
+	due(12 * minute) // The length, and twice a drift of a tenth.
+	due(12*minute+1, "noted")
+	due(13*minute+1, "renewed")
+	due(60 * minute)
+}
+
+func TestNobodyCanSpellALine(t *testing.T) {
+	line := Line(strings.Repeat("x", algo.MaxLockName))
+	if typed, err := algo.LockName(line); err != nil || IsLine(typed) || !IsLine(line) || line == Line("x") {
+		t.Errorf("the line is %q, and a user gets %q: %v", line, typed, err)
+	}
+}

@@ -1,0 +1,43 @@
+package gate_test
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// The first group has the broken rules of the model in proof. "A failed call may shorten" has no
+// counterpart, because a long lease never changes its length.
+func TestMistakes(t *testing.T) {
+	const rules, owner, memo, relay = "../../jobs/reservation", "../../hold/reserved", "../../jobs/memo", "../../../algo/relay/internal/holder"
+	const firstWrite = "written, err := h.writeReservation(ctx, c)"
+	for _, m := range []struct{ what, pkg, test, in, old, new string }{
+		{"L1 wait if unknown", rules, "OnlyPlainCallersPassAtOnce", rules + "/Claim.PassesAtOnce", "!s.Unknown && ", ""},
+		{"L2 a new nonce", ".", "ReservationExpires", rules + "/Reservation.lasting", "w.Random|1", "1"},
+		{"L2 a new token", rules, "TokensAndNonces", rules + "/Change.begin", "if stored != nil {", "if stored != nil { next.Token = stored.Token"},
+		{"L2 write inside a hold", ".", "LateReleaseFreesNothing", "../Peer.ReserveInStep", " || h.IsReservation() || algo.Token(h.Token) != step", ""},
+		{"L3 wait for the confirmation", owner, "UnconfirmedRenewalExtendsNothing", owner + "/hold.renew", "reservation.Renew)", "reservation.Renew); h.believe(sent)"},
+		{"L3 count from before the write", owner, "LeaseCountsFromBeforeTheWrite", owner + "/hold.write", "return sent,", "return max(sent, h.owner.clock()),"},
+		{"L4 renew only what is there", rules, "RenewalNeedsAnOpenReservation", rules + "/Change.renew", "if err :=", "stored = cmp.Or(stored, &Reservation{Owner: HashOf(c.Owner)}); if err :="},
+		{"L6 whole length", rules, "Timers", rules + "/Timers.Saw", "*2*", "*0*"},
+		{"L6 compare the nonce", ".", "StaleTimerRemovesNothing", rules + "/Selector.Selects", "r.Nonce == s.Nonce", "true"},
+		{"L7 stop first", owner, "HolderStopsBeforeTheRemoval", owner + "/hold.release", "earlier := h.Drop(context.Canceled)", "earlier := h.Err(); defer h.Drop(context.Canceled)"},
+		{"L7 close first", ".", "RemovalWaitsForAConfirmedClose", "../node/Hold.writeReservation", "m.Reservation = written", "if m.Reservation = written; c.Removes(written) { m.Reservation = nil }"},
+		{"L7 close again", ".", "RemovalWaitsForAConfirmedClose", "../node/Hold.Reserve", firstWrite,
+			"m, err := h.Recall(ctx); written := m.Reservation; if written == nil || !written.Closed { written, err = h.writeReservation(ctx, c) }"},
+		{"L8 close, not remove", ".", "ForceNeverShortensALease", rules + "/Change.Removes", "c.Action == Remove", "c.Action >= Remove"},
+		{"L8 closed is final", ".", "ForceEndsStepAndReservation", rules + "/Selector.open", "case r.Closed:", "case false:"},
+		{"L9 keep the field", ".", "Pipeline", memo + "/Memo.Replace", "proto.Reset(&m.kept)", "proto.Reset(&m.kept); m.Reservation = nil"},
+
+		{"L1 the owner of the token tells the gate nothing", ".", "Pipeline", relay + "/owner.enter", "unlessEmpty(o.memo.value)", "nil"},
+		{"L1 ADMIT tells the gate nothing", ".", "ReadersWait", relay + "/Holder.enterAdmitted", "unlessEmpty(*s.memo)", "nil"},
+		{"L2 a visit makes two changes", ".", "LateReleaseFreesNothing", "../node/Hold.mayReserve", "h.claimed.change != c", "false"},
+		{"L4 a renewal within a step shortens", ".", "CallsInsideAStep", rules + "/Change.renew", "max(", "min("},
+		{"L6 a restart forgets the timers", ".", "RestartsEndNoReservation", "../node/Start", "n.timeMemo(&setup.Memos[i])", "_ = i"},
+		{"L10 a reservation begins without the mark", ".", "NoReservationWithoutTheMark", "../node/Hold.mayReserve", "c.Action == reservation.Begin", "false"},
+		{"L12 a result does not wait", ".", "JobRidesOutAnOutage", "../../../Hold.record", "h.run.outlasts", "false"},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "5m", m.pkg)
+	}
+}
