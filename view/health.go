@@ -13,7 +13,8 @@ type Health struct {
 	Reason string `json:"reason,omitempty"` // why it is not ready, in one line
 	Votes  bool   `json:"votes"`            // This peer casts votes now.
 	// Majority means that enough voters can vote for this peer to acquire locks. The classic
-	// algorithms need all peers.
+	// algorithms need all peers. Once the cluster has reserved a lock, a voter counts here and in
+	// Survives only if it has all its records.
 	Majority bool `json:"majority"`
 	// Survives is how many more voters may fail before the majority is lost. It is negative if
 	// this peer has no majority now. If machines join the cluster by invitation, broken links between

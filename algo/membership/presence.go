@@ -15,6 +15,7 @@ type Presence struct {
 	Ungated []algo.PeerName // those of them whose release knows no reservations, sorted
 	Site    string          // may be empty
 	Leaving bool            // It is about to stop.
+	Blank   bool            // It is a voter that may lack memos, in a cluster that allows reservations.
 	Rules   uint64          // the digest of its access rules; 0 if it serves no clients
 	// NoPair means that it does not want to be the second of only two voters.
 	NoPair bool

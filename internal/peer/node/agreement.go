@@ -247,6 +247,7 @@ type Membership struct {
 	Configuration algo.Configuration // in force here
 	Managed       bool
 	Open          bool          // Peers that are no members come and go.
+	Blank         bool          // This peer is a voter that may lack memos.
 	Peers         []MemberState // all that are known, members or not, and this one; sorted by name
 }
 
@@ -282,6 +283,7 @@ func (n *Node) Membership() Membership {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	all := Membership{Configuration: n.agreement.config, Managed: n.cfg.Agreement.Managed, Open: n.cfg.Setup.Open}
+	all.Blank = n.leaser != nil && n.leaser.Stock().Blank
 	now := n.cfg.Clock()
 	names := append(slices.Collect(maps.Keys(n.peers)), n.self)
 	slices.Sort(names)

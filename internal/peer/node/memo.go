@@ -312,6 +312,9 @@ func (n *Node) stored(list []algo.LockMemo) {
 		}
 		n.step(algo.Input{Kind: algo.Stored, Lock: m.Lock, Memo: &m.Memo}, trace.Event{})
 		n.timeMemo(m)
+		if m.Lock == "" { // Membership.Blank may have changed.
+			n.move()
+		}
 	}
 	n.reportStore()
 }

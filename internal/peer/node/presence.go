@@ -40,6 +40,6 @@ func (n *Node) Notify() {
 }
 
 func samePresence(a, b *membership.Presence) bool {
-	return a != nil && a.Site == b.Site && a.Leaving == b.Leaving && a.Rules == b.Rules && a.NoPair == b.NoPair &&
+	return a != nil && a.Site == b.Site && a.Leaving == b.Leaving && a.Rules == b.Rules && a.NoPair == b.NoPair && a.Blank == b.Blank &&
 		slices.Equal(a.Reaches, b.Reaches) && slices.Equal(a.Ungated, b.Ungated)
 }

@@ -21,7 +21,7 @@ func hellos() []*link.Hello {
 				Version: 23, Members: []algo.Member{{Name: "a", Addr: "x:1", Votes: true, ID: 29, Key: algo.Key{1}, ClientAddr: "x:2", NoVote: true, Rejoined: true}, {Name: "b"}},
 				TTL: 31, Before: 37, Floor: 41, Cluster: 43, Recovered: true,
 				Policy: algo.Policy{
-					CA: algo.Key{2}, WantVoters: 5, ReplaceAfter: 47,
+					CA: algo.Key{2}, WantVoters: 5, ReplaceAfter: 47, Marked: true,
 					Invitations: []algo.Invitation{{Key: algo.Key{3}, Created: 53, Expires: 59, Uses: 2, Reusable: true, Addrs: "x:3", Named: true}},
 					Clients:     []algo.Client{{Name: "billing", Key: algo.Key{4}, Created: 61, Addrs: "x:4", Named: true, Rights: "take"}},
 				},
@@ -76,4 +76,11 @@ func FuzzHello(f *testing.F) {
 			}
 		}
 	})
+}
+
+// Earlier releases refuse more than 9 wanted voters.
+func TestMarkInHello(t *testing.T) {
+	if got := encodeHello(hellos()[1]).GetConfiguration().GetPolicy().GetWantVoters(); got != 256+5 {
+		t.Errorf("want_voters is %d", got)
+	}
 }

@@ -14,6 +14,9 @@ func (s *Survey) Blocked() string {
 	if h.Majority {
 		return ""
 	}
+	if s.SpareVotes() >= 0 {
+		return s.recordsMissing(h.Voters)
+	}
 	absent := make(map[view.MemberState][]string)
 	for _, v := range h.Voters {
 		if !v.Votes {

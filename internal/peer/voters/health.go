@@ -48,6 +48,7 @@ func (s *Survey) Health() view.Health {
 	case !h.Majority:
 		h.Reason = "too few voters can vote yet: " + absentees(h.Voters)
 	}
+	s.discountBlank(&h)
 	h.Ready = h.Reason == ""
 	if s.survives(s.Configuration) >= 0 {
 		s.addTroubles(&h)

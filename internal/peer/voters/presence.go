@@ -16,9 +16,12 @@ import (
 func (c *Cluster) announce() {
 	for {
 		changed := c.Node.PeersChanged()
-		c.tell()
+		pause := min(time.Duration(c.Node.TTL())/16, time.Second)
+		if c.tell().Blank { // The others may not be ready until they hear that this is over.
+			pause /= 16
+		}
 		select {
-		case <-time.After(min(time.Duration(c.Node.TTL())/16, time.Second)):
+		case <-time.After(pause):
 		case <-c.Node.Done():
 		}
 		select {
@@ -29,19 +32,22 @@ func (c *Cluster) announce() {
 	}
 }
 
-// tell announces this peer's presence now.
-func (c *Cluster) tell() {
+// tell announces this peer's presence now, and returns the state that it has announced.
+func (c *Cluster) tell() Peer {
 	c.telling.Lock()
 	defer c.telling.Unlock()
 	own := c.Survey().Peers[c.Self]
-	c.Node.Announce(&membership.Presence{Reaches: own.Reaches, Ungated: own.ReachesUngated, Site: own.Site, Leaving: own.Leaving, Rules: own.Rules, NoPair: own.NoPair})
+	c.Node.Announce(&membership.Presence{
+		Reaches: own.Reaches, Ungated: own.ReachesUngated, Site: own.Site, Leaving: own.Leaving, Rules: own.Rules, NoPair: own.NoPair, Blank: own.Blank,
+	})
+	return own
 }
 
 // hear takes note of a presence, which may be nil.
 func (p *Peer) hear(m *membership.Presence) {
 	if m != nil {
 		p.Announced, p.Reaches, p.Site, p.Leaving, p.Rules, p.NoPair = true, m.Reaches, m.Site, m.Leaving, m.Rules, m.NoPair
-		p.ReachesUngated = m.Ungated
+		p.ReachesUngated, p.Blank = m.Ungated, m.Blank
 	}
 }
 

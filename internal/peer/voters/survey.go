@@ -80,6 +80,7 @@ type Peer struct {
 	NoPair    bool            // See membership.Presence.
 	Site      string          // the last one that this peer has heard of; may be empty
 	Rules     uint64          // the digest of its access rules, NoRules, or 0 if they are unknown
+	Blank     bool            // See membership.Presence.
 	// ReachesUngated lists those in Reaches that are Ungated.
 	ReachesUngated []algo.PeerName
 	// Absent is for how long neither this peer nor a voter that it reaches has reached the member.
@@ -189,7 +190,7 @@ func (s *Survey) spread() bool {
 
 // View returns the survey as programs see it.
 func (s *Survey) View() view.Voters {
-	v := view.Voters{Peer: string(s.Self), Version: s.Version, TTL: time.Duration(s.TTL), Survives: s.Health().Survives, Fixed: s.fixed()}
+	v := view.Voters{Peer: string(s.Self), Version: s.Version, TTL: time.Duration(s.TTL), Survives: s.SpareVotes(), Fixed: s.fixed()}
 	v.Undecided, v.WantVoters, v.ReplaceAfter = s.undecided(), int(s.WantVoters), time.Duration(s.ReplaceAfter)
 	for _, m := range s.Members {
 		p := s.Peers[m.Name]

@@ -24,7 +24,7 @@ func (m *majority) missing(peer *peer.Peer) bool {
 	}
 	if m.stale == nil {
 		m.stale = peer.Node.PeersChanged()
-		m.reached = peer.Voters.Survey().Health().Majority
+		m.reached = peer.Voters.Survey().SpareVotes() >= 0
 	}
 	return !m.reached
 }

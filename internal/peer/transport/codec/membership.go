@@ -39,6 +39,7 @@ func presence(c *Coder, m membership.Presence) membership.Presence {
 	repeated(c, 5, "ungated", &m.Ungated, membership.MaxMembers, peer)
 	sorted(c, "ungated", m.Ungated, itself)
 	boolean(c, 6, &m.NoPair)
+	boolean(c, 7, &m.Blank)
 	if err := membership.CheckSite(m.Site); err != nil {
 		c.refuse("site: %v", err)
 	}

@@ -24,7 +24,7 @@ func membershipSamples() (packets []node.Packet) {
 	largest.Key, largest.ClientAddr, largest.NoVote, largest.Rejoined = algo.Key{1}, largest.Addr, true, true
 	pinned.Members = slices.Repeat([]algo.Member{largest}, 3)
 	pinned.Policy = algo.Policy{
-		CA: algo.Key{2}, WantVoters: 1<<32 - 1, ReplaceAfter: -1,
+		CA: algo.Key{2}, WantVoters: 1<<32 - 1 - markBit, Marked: true, ReplaceAfter: -1,
 		Invitations: slices.Repeat([]algo.Invitation{{Key: algo.Key{3}, Created: -1, Expires: -2, Uses: 1<<32 - 1, Reusable: true, Addrs: largest.Addr, Named: true}}, 20),
 		Clients:     slices.Repeat([]algo.Client{{Name: string(name), Key: algo.Key{4}, Created: -3, Addrs: largest.Addr, Named: true, Rights: largest.Addr}}, 20),
 	}
@@ -32,7 +32,7 @@ func membershipSamples() (packets []node.Packet) {
 		membership.Report{},
 		membership.Report{Configuration: c, ID: membership.Nobody, Managed: true, Settled: true, Undecided: true},
 		membership.Presence{},
-		membership.Presence{Reaches: []algo.PeerName{"a", name}, Site: string(name), Leaving: true, NoPair: true, Rules: 1 << 63},
+		membership.Presence{Reaches: []algo.PeerName{"a", name}, Site: string(name), Leaving: true, NoPair: true, Rules: 1 << 63, Ungated: []algo.PeerName{name}, Blank: true},
 		membership.Prepare{Version: most, Ballot: ballot},
 		membership.Promise{Version: 1, Ballot: ballot},
 		membership.Promise{Version: most, Ballot: ballot, Highest: algo.Token(most), Accepted: ballot, Value: &c},

@@ -57,3 +57,24 @@ func TestPinnedKeysNeedTheirProtocol(t *testing.T) {
 		t.Errorf("an earlier release gets %v", r)
 	}
 }
+
+func TestMarkNeedsItsProtocol(t *testing.T) {
+	for _, marked := range []bool{false, true} {
+		c := algo.Configuration{
+			Version: 2, Members: []algo.Member{{Name: "a", Votes: true, Key: algo.Key{1}}, {Name: "b", Key: algo.Key{2}}}, TTL: 5e9, Before: 5e9, Cluster: 7,
+			Policy: algo.Policy{CA: algo.Key{3}, WantVoters: 3, Marked: marked},
+		}
+		a, err := New(Config{Identity: Identity{Cluster: "x", Algorithm: "relay", Follows: true}.In(c), Self: "a", Incarnation: 1}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		h := a.hello("a", 0)
+		if h.From = "b"; a.check(h) != nil || (h.VersionMin > versionPresence) != marked {
+			t.Errorf("%+v: %v", h, a.check(h))
+		}
+		h.Version, h.VersionMin = versionPresence, versionPins
+		if r := a.check(h); (r != nil) != marked || marked && r.Cause != CauseVersion {
+			t.Errorf("marked %t: an earlier release gets %v", marked, r)
+		}
+	}
+}

@@ -1,0 +1,56 @@
+package voters
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/rpc/fault"
+)
+
+func TestMarkable(t *testing.T) {
+	for _, c := range []struct {
+		members string
+		b       Peer
+		kind    error
+		want    string
+	}{
+		{"a b c", Peer{Up: true}, fault.ErrUnmanaged, "made with conch init"},
+		{"pinned a b c-", Peer{Up: true}, nil, ""},
+		{"pinned a b c", Peer{Up: true, Ungated: true}, fault.ErrRefusedChange, "on b:"},
+		{"pinned a? b c?-", Peer{Up: true, ReachesUngated: []algo.PeerName{"c"}}, fault.ErrRefusedChange, "on c:"},
+		{"pinned a b c", Peer{Up: true, ReachesUngated: []algo.PeerName{"c", "z"}}, nil, ""}, // Since then, c was upgraded and z removed.
+	} {
+		s := surveyOf(c.members)
+		s.Peers["b"] = c.b
+		if err := s.markable(); !errors.Is(err, c.kind) || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got %v, want %q", c.members, err, c.want)
+		}
+	}
+}
+
+func TestHealthWithABlankVoter(t *testing.T) {
+	for _, c := range []struct {
+		members         string
+		survives, votes int
+		blocked         string
+	}{
+		{"a b c", 0, 1, ""},
+		{"a b c d e-", 0, 1, ""},
+		{"a b? c d", 1, 1, ""},
+		{"a b", -1, 0, "b must first copy the records"},
+		{"a b c-", -1, 0, "b must first copy the records of the other voters, but c is down"},
+		{"a b c- d-", -1, -1, "no majority: c and d are down"},
+	} {
+		s := surveyOf("pinned " + c.members)
+		s.Marked, s.Peers["b"] = true, Peer{Up: true, Blank: true}
+		h, works := s.Health(), c.blocked == ""
+		if h.Ready != works || h.Majority != works || h.Survives != c.survives || s.SpareVotes() != c.votes {
+			t.Errorf("%s: %d spare votes, and the health is %#v", c.members, s.SpareVotes(), h)
+		}
+		if got := s.Blocked(); (got == "") != works || !strings.Contains(got, c.blocked) {
+			t.Errorf("%s: blocked by %q, want %q", c.members, got, c.blocked)
+		}
+	}
+}
