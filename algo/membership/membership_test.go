@@ -198,3 +198,16 @@ func TestKeepsNoCopyOfAReportedConfiguration(t *testing.T) {
 		t.Errorf("got %+v", r)
 	}
 }
+
+func TestMarkStays(t *testing.T) {
+	marked := pinned()
+	marked.Marked = true
+	change := membership.Change{Base: 3, Members: marked.Members, TTL: ttl, Policy: pinned().Policy}
+	out := machine(marked).Step(membership.Input{Kind: membership.Propose, Change: change, Random: 1})
+	if len(out) != 1 || !errors.Is(out[0].Err, membership.ErrRefused) {
+		t.Errorf("a change that drops the mark: %+v", out)
+	}
+	if membership.Belongs("a", algo.Founder, false, marked, pinned()) == nil {
+		t.Error("a version is the same with and without the mark")
+	}
+}

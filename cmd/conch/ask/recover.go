@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/peer/join"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/peer/state"
 )
@@ -160,6 +161,9 @@ func (o *recoverOptions) apply(r *recovery, dir string) error {
 	}); err != nil {
 		return err
 	}
+	if err := join.MarkFor(dir, next); err != nil {
+		return err
+	}
 	return state.Recover(dir, r.plan.Recovery)
 }
 
@@ -185,6 +189,11 @@ func (r *recovery) risks() string {
 		"- Tokens go on above %d. If a resource has seen a higher one, because a clock was wrong, give that as --floor.\n", r.Floor)
 	if r.plan.Configuration.PinsKeys() {
 		text.WriteString("- Clients and reusable invitations stay valid, even if only the lost voters knew that they were revoked. Check them with conch invite --list.\n")
+	}
+	if r.plan.Configuration.Reserves() {
+		text.WriteString("- Reservations that only the lost voters had are gone, so their locks can have two holders. " +
+			"Stop all work that relies on --lease or conch acquire before you start the peer.\n" +
+			"- Reservations that were released may come back. Find them with conch locks, and end them with conch unlock --force --now.\n")
 	}
 	for _, c := range r.plan.Damaged {
 		fmt.Fprintf(&text, "- The records of %s are damaged at %s, and are left out.\n", c.Damage, c.Name)

@@ -13,7 +13,8 @@ import (
 // applicant is a machine that waits for the next version.
 type applicant struct {
 	voters.Joiner
-	result chan reply
+	reserves bool // See application.
+	result   chan reply
 }
 
 // admit answers a request to join, whose caller has proven to have a key. That is an invitation's,
@@ -31,6 +32,9 @@ func (m *Member) admit(s *stranger, proven algo.Key, a application) reply {
 		return reply{Refusal: refuse("Invitation", "%v", err)}
 	}
 	s.trust()
+	if c.Reserves() && !a.Reserves {
+		return tooOld()
+	}
 	if old, _ := c.Member(a.Name); again && a.Key != proven {
 		if r := m.checkMove(old); r != nil {
 			return *r
@@ -43,7 +47,7 @@ func (m *Member) admit(s *stranger, proven algo.Key, a application) reply {
 	if err := m.connectBack(a); err != nil {
 		return reply{Refusal: refuse("Advertise", "the cluster cannot reach this machine at %v. Open that port in the firewall, or give another address with --advertise", err)}
 	}
-	waits := &applicant{joiner, make(chan reply, 1)}
+	waits := &applicant{joiner, a.Reserves, make(chan reply, 1)}
 	if !m.joiners.add(waits) {
 		return reply{Later: "too many machines are joining"}
 	}
@@ -86,7 +90,7 @@ func (m *Member) admitBatch() {
 	batch := m.joiners.all()
 	var refused []error
 	next, err := m.cluster.Load().AmendAdmitting(m.ctx, audit.Author{By: "conch join"}, func(c algo.Configuration) (next algo.Configuration, admitted []voters.Joiner, _ error) {
-		batch = m.joiners.all()
+		batch = m.refuseOld(m.joiners.all(), c)
 		joiners := make([]voters.Joiner, len(batch))
 		for i, a := range batch {
 			joiners[i] = a.Joiner

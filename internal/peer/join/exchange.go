@@ -51,6 +51,7 @@ type application struct {
 	ClientAddr string        `json:"client_addr,omitempty"`
 	Key        algo.Key      `json:"key"`
 	NoVote     bool          `json:"no_vote,omitempty"`
+	Reserves   bool          `json:"reserves,omitempty"` // Its release knows reservations.
 }
 
 type reply struct {

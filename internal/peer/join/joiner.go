@@ -265,6 +265,7 @@ func (j *joiner) admittedIn(r reply) bool {
 func (j *joiner) apply(ctx context.Context, addr string, proof *tls.Certificate) error {
 	r, err := j.exchange(ctx, addr, proof, issuedBy(j.invitation.CA), request{Join: &application{
 		Name: algo.PeerName(j.keys.Name), Addr: j.keys.Addr, ClientAddr: j.keys.ClientAddr, Key: j.keys.Key.fingerprint(), NoVote: j.NoVote,
+		Reserves: true,
 	}})
 	if r.Refusal == nil {
 		if j.uncertain = true; r.Later != "" {

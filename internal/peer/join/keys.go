@@ -64,6 +64,8 @@ type keys struct {
 	Copies []knownCopy `json:"copies,omitempty"`
 	// Pairs is set when a machine joins: see Member.Pairs. Earlier releases ignore and drop it.
 	Pairs bool `json:"pairs,omitempty"`
+	// Marked is set before the state file gets a configuration that allows reservations.
+	Marked bool `json:"marked,omitempty"`
 
 	// Package statedir reads these. Earlier releases ignore them, and leave them out when they write.
 	Machine   string `json:"machine,omitempty"`
@@ -151,6 +153,9 @@ func (k keys) write(disk Disk) error {
 	k.Format, k.Machine = statedir.KeysFormat, statedir.MachineID()
 	if k.Local {
 		k.Format = statedir.LocalFormat
+	}
+	if k.Marked {
+		k.Format = statedir.MarkedFormat
 	}
 	if k.State == Removed { // Whoever gets the disk later could pose as the cluster.
 		k.Authorities = nil

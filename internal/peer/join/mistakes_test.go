@@ -87,4 +87,5 @@ func TestMistakes(t *testing.T) {
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "3m")
 	}
+	markMistakes(t)
 }

@@ -266,7 +266,7 @@ func (m *mover) apply(ctx context.Context, asker *Member, own, at algo.Member) e
 		return err
 	}
 	r, err := m.exchange(ctx, at.Addr, old, hasKey(at.Key), request{Join: &application{
-		Name: own.Name, Addr: m.addr, ClientAddr: m.clientAddrAt(own, m.addr), Key: m.keys.Next.fingerprint(),
+		Name: own.Name, Addr: m.addr, ClientAddr: m.clientAddrAt(own, m.addr), Key: m.keys.Next.fingerprint(), Reserves: true,
 	}})
 	port.close()
 	switch {
@@ -295,6 +295,9 @@ func (e *entrant) clientAddrAt(own algo.Member, addr string) string {
 // done, so the first of them can be repeated.
 func (m *mover) takeNextKey() error {
 	own, _ := m.known.Member(algo.PeerName(m.keys.Name))
+	if err := m.keys.markFor(m.Disk, m.known); err != nil {
+		return err
+	}
 	if err := m.Disk.Reenter(own.Name, membership.Record{ID: state.NewID(), Configuration: m.known}); err != nil {
 		return refuse("Dir", "%v", err)
 	}

@@ -118,6 +118,11 @@ func plan(left []Contents, floor algo.Token) *Plan {
 		}
 	}
 	p.Configuration = alone(left[0], latest)
+	for _, c := range left {
+		if v := c.Record.Value; v != nil && v.Version > latest.Version && v.Reserves() { // It may have come into force.
+			p.Configuration.Marked = true
+		}
+	}
 	return p
 }
 

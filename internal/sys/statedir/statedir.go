@@ -26,10 +26,11 @@ const (
 	UnfinishedFile = "setup.unfinished"
 )
 
-// The formats of KeysFile. Only a local cluster has the second, so that earlier releases refuse to run it.
+// The formats of KeysFile. A member has the lowest that fits, because earlier releases refuse the higher ones.
 const (
-	KeysFormat  = 1
-	LocalFormat = 2
+	KeysFormat   = 1
+	LocalFormat  = 2 // of a local cluster
+	MarkedFormat = 3 // of any cluster that allows reservations
 )
 
 // State is how far a machine has come.
@@ -128,7 +129,7 @@ func Parse(data []byte) (Dir, error) {
 	switch {
 	case k.Checksum != "" && k.Checksum != Checksum(data): // Earlier releases write none.
 		return Dir{}.WithDamage("its checksum does not match"), nil
-	case k.Format > LocalFormat:
+	case k.Format > MarkedFormat:
 		return Dir{}, fmt.Errorf("%s is from a later release of Conch: upgrade this machine", KeysFile)
 	case !known:
 		return Dir{}.WithDamage("its state is not valid"), nil
