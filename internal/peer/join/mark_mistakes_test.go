@@ -24,4 +24,6 @@ func markMistakes(t *testing.T) {
 	}
 	forgets := overlay.Edit{In: "../node/Node.beginAgreement", Old: "a.config.Marked", New: "false"}
 	overlay.Mistake(t, longtest.Deep(), "A11: a restart forgets the mark", forgets, "^TestMarkInALocalCluster$", "3m")
+	drops := overlay.Edit{In: "../state/plan", Old: "Marked = true", New: "Marked = false"}
+	overlay.Mistake(t, longtest.Deep(), "A11: a recovery drops an accepted mark", drops, "^TestRecoverKeepsTheMark$", "3m", "../../../cmd/conch/ask")
 }

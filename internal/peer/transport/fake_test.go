@@ -207,8 +207,8 @@ func TestFramesOutOfTurn(t *testing.T) {
 	wantEnd(t, f.dial(helloFrame(other)), codes.FailedPrecondition, "cluster")
 	wantEnd(t, f.dial(helloFrame(&wire.Hello{})), codes.FailedPrecondition, "update the older one")
 	older := f.hello()
-	older.VersionMin, older.Version = 8, 9
-	wantEnd(t, f.dial(helloFrame(older)), codes.FailedPrecondition, "8 to 9")
+	older.VersionMin, older.Version = 9, 10
+	wantEnd(t, f.dial(helloFrame(older)), codes.FailedPrecondition, "9 to 10")
 	myself := f.hello()
 	myself.From = "b"
 	wantEnd(t, f.dial(helloFrame(myself)), codes.FailedPrecondition, "both run under the name b")
