@@ -2,6 +2,7 @@ package memo
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"strings"
 	"time"
@@ -22,6 +23,16 @@ const maxEnded = 200
 
 // IsReserved reports whether an encoded memo has a reservation.
 func IsReserved(encoded string) bool { return strings.HasPrefix(encoded, reservedTag) }
+
+// OnlyReservation returns an encoded memo without all but its reservation.
+func OnlyReservation(encoded string) string {
+	value, reserved := strings.CutPrefix(encoded, reservedTag)
+	size, n := binary.Uvarint([]byte(value[:min(len(value), binary.MaxVarintLen32)]))
+	if !reserved || n <= 0 || size > uint64(len(value)-n) {
+		return ""
+	}
+	return encoded[:len(reservedTag)+n+int(size)]
+}
 
 // CutReservation returns the reservation of an encoded memo, or nil, and the rest of the memo.
 func CutReservation(encoded []byte) (_ *reservation.Reservation, rest []byte, _ error) {

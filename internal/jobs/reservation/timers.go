@@ -1,6 +1,7 @@
 package reservation
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/conchlock/conch/algo"
@@ -82,6 +83,9 @@ func (t *Timers) Due(now algo.Instant) (locks []string, next algo.Instant) {
 
 // Of returns the timer of a lock, or nil. The caller must not change it.
 func (t *Timers) Of(lock string) *Timer { return t.locks[lock] }
+
+// Locks lists the locks that have a timer, sorted.
+func (t *Timers) Locks() []string { return slices.Sorted(maps.Keys(t.locks)) }
 
 // Usage counts the reservations of one client, and those of all.
 type Usage struct{ Own, Total int }

@@ -20,8 +20,9 @@ import (
 
 // Report is what one peer knows of a lock, or of all.
 type Report struct {
-	Locks []node.LockState // sorted by name
-	More  int              // locks that are not listed
+	Locks    []node.LockState // sorted by name
+	More     int              // locks that are held or wanted at the peer, and not listed
+	Reserved node.Reserved
 	// Warning is that of the peer's store, in a report of all locks.
 	Warning string
 	// Guests are, in a voter's report, the peers without a vote that may hold or want the
@@ -107,7 +108,7 @@ func (b *Board) Watch(ctx context.Context, lock string, tell func(view.View) err
 	for {
 		changed := w.next()
 		began := time.Now()
-		v := w.view()
+		v := w.view(ctx)
 		rest := restAfter(lock, time.Since(began))
 		if err := tell(v); err != nil {
 			return err
@@ -131,7 +132,7 @@ func (b *Board) Look(ctx context.Context, lock string) (view.View, error) {
 	if err := w.first(ctx); err != nil {
 		return view.View{}, err
 	}
-	return w.view(), nil
+	return w.view(ctx), nil
 }
 
 // join returns the watch of a lock, begun if need be.

@@ -316,7 +316,7 @@ func TestJSON(t *testing.T) {
 
 // Locks that several peers do not list may be the same ones.
 func TestMore(t *testing.T) {
-	locks, more := merge([]report{{peer: "a", Report: Report{More: 5}}, {peer: "b", Report: Report{More: 7}}, {peer: "c", Report: Report{More: 9}, silent: true}}, time.Now())
+	locks, more, _ := merge([]report{{peer: "a", Report: Report{More: 5}}, {peer: "b", Report: Report{More: 7}}, {peer: "c", Report: Report{More: 9}, silent: true}}, time.Now())
 	if more != 7 || len(locks) != 0 {
 		t.Errorf("at least %d more", more)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/jobs/memo"
-	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/view"
 )
@@ -21,8 +20,9 @@ type report struct {
 	silent bool // it does not answer any more
 }
 
-// merge puts together what peers say of their locks, sorted by peer.
-func merge(reports []report, now time.Time) (_ []view.Lock, more int) {
+// merge puts together what peers say of their locks, sorted by peer. Doubted has the indexes of the
+// locks whose reservations the reports leave in doubt.
+func merge(reports []report, now time.Time) (_ []view.Lock, more int, doubted []int) {
 	byName, locks := make(map[string]*draft), []view.Lock{} // lists are never nil: in JSON they are []
 	answers := make(map[algo.PeerName]bool, len(reports))
 	for _, r := range reports {
@@ -40,13 +40,28 @@ func merge(reports []report, now time.Time) (_ []view.Lock, more int) {
 			d.add(&r, s, now)
 		}
 	}
+	voters := votersOf(reports)
+	unlisted := voters.reservations()
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		if l, any := byName[name].finish(answers); any {
-			locks = append(locks, l)
+		d := byName[name]
+		d.finish(answers)
+		if d.remember(voters); d.doubted {
+			doubted = append(doubted, len(locks))
+		}
+		if isReserved(d.Lock) {
+			unlisted--
+		}
+		if inUse(&d.Lock) || d.Note != "" || len(d.Runs) > 0 {
+			locks = append(locks, d.Lock)
 		}
 	}
-	return locks, more
+	if slices.ContainsFunc(voters, func(r *report) bool { return r.Reserved.Cut != "" }) {
+		more = max(more, unlisted)
+	}
+	return locks, more, doubted
 }
+
+func inUse(l *view.Lock) bool { return l.Holder != nil || len(l.Waiters) > 0 || l.Lent != nil }
 
 // warnings lists those of the peers that answer.
 func warnings(reports []report) (list []view.Warning) {
@@ -65,11 +80,16 @@ type draft struct {
 	queue []place
 	lent  []view.Lent
 	memo  algo.Memo // the newest one
+
+	memoFrom *report // from a peer that answers, if possible
+	timers   []timer
+	doubted  bool // Only a view of this lock alone can tell whether, or how long, it is reserved.
 }
 
 // place is a waiter and what puts it in order.
 type place struct {
 	view.Waiter
+	rank  int       // -1 for a step, 1 in the line, and otherwise 0
 	round int       // how many of its peer go before it
 	stamp algo.Time // of its peer's open request; of the next one that is not known
 }
@@ -77,8 +97,8 @@ type place struct {
 // add adds what one peer says.
 func (d *draft) add(r *report, s *node.LockState, now time.Time) {
 	peer := string(r.peer)
-	if s.Memo.Number > d.memo.Number {
-		d.memo = s.Memo
+	if s.Memo.Number > d.memo.Number || s.Memo.Number == d.memo.Number && !r.silent {
+		d.memo, d.memoFrom = s.Memo, r
 	}
 	if h := s.Hold; h != nil {
 		// Of two, one has left since it was asked, and the later has the larger token.
@@ -97,12 +117,20 @@ func (d *draft) add(r *report, s *node.LockState, now time.Time) {
 	if until := r.at.Add(s.LentFor); s.LentTo != "" && until.After(now) {
 		d.lent = append(d.lent, view.Lent{Peer: string(s.LentTo), Until: until})
 	}
+	if s.Nonce != 0 {
+		d.timers = append(d.timers, timer{s.Nonce, r.at.Add(s.ReservedFor)})
+	}
 	for i, w := range s.Waiters {
 		p := place{Waiter: view.Waiter{Peer: peer, Label: w.Label, Trace: w.Trace, Leads: w.Leads, ID: w.ID, Since: r.at.Add(-w.For), Share: shareText(w.Share)}, round: i, stamp: s.Stamp}
 		if s.Hold != nil {
 			p.round++ // it asks when that has left
 		}
-		if i == 0 && s.Hold == nil {
+		if w.Step {
+			p.rank = -1
+		}
+		if w.Line > 0 {
+			p.rank, p.round, p.stamp = 1, w.Line, s.LineStamp
+		} else if i == 0 && s.Hold == nil {
 			for _, name := range s.WaitsFor {
 				p.WaitsFor = append(p.WaitsFor, string(name))
 			}
@@ -158,12 +186,12 @@ func holderOf(peer algo.PeerName, h *node.HoldState, at time.Time) view.Holder {
 	return held
 }
 
-// finish puts the waiters in order, and says whether there is anything to say. A peer
+// finish puts the waiters in order, and settles who holds the lock. A peer
 // has one request at a time, and asks for its next caller when that is through: so the
 // second of a peer goes behind the first of all others.
-func (d *draft) finish(answers map[algo.PeerName]bool) (view.Lock, bool) {
+func (d *draft) finish(answers map[algo.PeerName]bool) {
 	slices.SortStableFunc(d.queue, func(a, b place) int {
-		return cmp.Or(cmp.Compare(a.round, b.round), cmp.Compare(a.stamp, b.stamp), cmp.Compare(a.Peer, b.Peer))
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.round, b.round), cmp.Compare(a.stamp, b.stamp), cmp.Compare(a.Peer, b.Peer))
 	})
 	for _, p := range d.queue {
 		d.Waiters = append(d.Waiters, p.Waiter)
@@ -179,35 +207,17 @@ func (d *draft) finish(answers map[algo.PeerName]bool) (view.Lock, bool) {
 			}
 		}
 	}
-	d.remember()
-	return d.Lock, d.Holder != nil || len(d.Waiters) > 0 || d.Lent != nil || d.Note != "" || len(d.Runs) > 0
 }
 
 // remember adds what the lock remembers. What cannot be read is of a later version.
-func (d *draft) remember() {
+func (d *draft) remember(all voters) {
 	m, err := memo.Decode([]byte(d.memo.Text))
 	if err != nil {
 		return
 	}
-	d.reserve(m.Reservation)
+	d.reserve(m.Reservation, all)
 	d.Note, d.Runs = string(m.Note()), m.Runs()
 	if d.Holder != nil && m.NoteToken() == algo.Token(d.Holder.Token) {
 		d.Holder.Note = d.Note
 	}
-}
-
-// reserve shows a reservation, unless it is nil. A hold with a higher token is a step under it.
-func (d *draft) reserve(r *reservation.Reservation) {
-	if r == nil {
-		return
-	}
-	shown := &view.Reservation{Token: uint64(r.Token), Label: r.Label, Since: r.Since, Renewed: r.Renewed, Until: r.Renewed.Add(r.Length)}
-	if r.Closed {
-		shown.Ended = cmp.Or(r.Ended, "it was ended")
-	}
-	if d.Holder == nil || d.Holder.Token < shown.Token {
-		d.Holder = &view.Holder{Peer: string(r.Peer), Token: shown.Token, Label: r.Label, Since: r.Since, Deadline: shown.Until, Ended: shown.Ended}
-		d.Sharers, d.Lent = nil, nil
-	}
-	d.Holder.Reservation = shown
 }

@@ -258,7 +258,7 @@ func (w *watch) complete() bool {
 }
 
 // view puts together what is known now.
-func (w *watch) view() view.View {
+func (w *watch) view(ctx context.Context) view.View {
 	now, self := time.Now(), w.board.self
 	peers, own := w.peers(), w.board.local.Look(w.lock)
 	v := view.View{Peer: string(self), At: now, Silent: []view.Silent{}}
@@ -279,7 +279,10 @@ func (w *watch) view() view.View {
 		reports = append(reports, report{Report: a.Report, peer: p.Name, at: a.at, silent: reason != ""})
 	}
 	w.mu.Unlock()
-	v.Locks, v.More = merge(reports, now)
+	var doubted []int
+	if v.Locks, v.More, doubted = merge(reports, now); w.lock == "" && len(doubted) > 0 {
+		w.board.settle(ctx, &v, doubted)
+	}
 	v.Warnings = warnings(reports)
 	if len(v.Silent) > 0 {
 		v.Incomplete = w.board.unseen(v.Silent)

@@ -77,10 +77,16 @@ type caller struct {
 	locker.Request
 }
 
+// park shows the caller as a waiter until leave is called.
+func (c *caller) park() (leave func()) {
+	c.ID = cmp.Or(c.ID, locker.NewID())
+	return c.node.Park(c.lock, c.Request)
+}
+
 // plain goes on with a plain caller whose hold is hidden.
 func (c *caller) plain(ctx context.Context, h *node.Hold) (*node.Hold, error) {
 	c.Unlisted = true
-	defer c.node.Park(c.lock, c.Request)()
+	defer c.park()()
 	h, err := c.judge(ctx, h)
 	if c.waits(err) {
 		return c.queue(ctx)
@@ -91,7 +97,7 @@ func (c *caller) plain(ctx context.Context, h *node.Hold) (*node.Hold, error) {
 // claim serves a caller that names an owner or a reservation.
 func (c *caller) claim(ctx context.Context) (h *node.Hold, err error) {
 	if c.Unlisted = true; c.Claim.Purpose != reservation.ToVisit {
-		defer c.node.Park(c.lock, c.Request)()
+		defer c.park()()
 	}
 	switch {
 	case c.Claim.Purpose == reservation.ToBegin:

@@ -21,7 +21,7 @@ import (
 func (c *caller) queue(ctx context.Context) (*node.Hold, error) {
 	for {
 		line, err := c.node.Acquire(ctx, reservation.Line(c.lock), locker.Request{
-			Try: c.Try, Others: c.Others, Unlisted: true, Claim: reservation.Claim{Purpose: reservation.ToVisit},
+			ID: c.ID, Try: c.Try, Others: c.Others, Unlisted: true, Claim: reservation.Claim{Purpose: reservation.ToVisit},
 		})
 		if err != nil && ctx.Err() != nil {
 			return nil, errWaited(ctx)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 )
 
 // Unneeded is why a link between two peers without a vote is down while neither needs it.
@@ -33,6 +34,9 @@ func (n *Node) Guests(lock string) (list []PeerStatus) {
 		return nil
 	}
 	names := n.leaser.Involved(lock)
+	if n.agreement.config.Reserves() {
+		names = append(names, n.leaser.Involved(reservation.Line(lock))...)
+	}
 	if lock == "" {
 		names = slices.Collect(maps.Keys(n.peers))
 	}

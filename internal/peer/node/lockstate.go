@@ -1,11 +1,12 @@
 package node
 
 import (
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 )
 
 // LockState is what a node itself knows of a lock, without asking anybody. Times are told
@@ -25,8 +26,21 @@ type LockState struct {
 	// nobody. That is a candidate, a holder, or who was the last.
 	LentTo  algo.PeerName
 	LentFor time.Duration
-	// Memo is the newest one that this peer knows. Look sets it, LookAll does not.
+	// Memo is the newest one that this peer knows. LookAll leaves out all but its reservation.
 	Memo algo.Memo
+	// Nonce is that of the reservation that this voter stores, or 0. Its timer ends in ReservedFor.
+	Nonce       uint64
+	ReservedFor time.Duration
+	// LineStamp is the Stamp of the lock's line.
+	LineStamp algo.Time
+}
+
+// Reserved sums up the reservations that a voter stores. It is zero at a spare, at a voter whose store
+// is blank, and in a cluster without the mark.
+type Reserved struct {
+	Majority int    // how many voters are a majority
+	Count    int    // in a report of all locks
+	Cut      string // From this lock on, the report may lack reservations. It is empty if none is missing.
 }
 
 // HoldState is what there is to say about a hold.
@@ -42,12 +56,16 @@ type HoldState struct {
 // WaiterState is what there is to say about a caller that waits.
 type WaiterState struct {
 	About
-	For time.Duration // since it came
+	For  time.Duration // since it came
+	Step bool          // The caller waits to run a step, so it goes before all others.
+	// Line is the caller's place among those of its peer that hold or want the lock's line, counted
+	// from 1. It is 0 unless the caller waits for the line.
+	Line int
 }
 
 // What is listed, at most: a report has to fit into a message.
 const (
-	maxListed     = 1000 // locks
+	maxListed     = 1000 // locks, and as many further ones that are reserved
 	maxWaiters    = 100  // waiters of one of them
 	maxAllWaiters = 2000 // of all together
 )
@@ -71,26 +89,56 @@ func (n *Node) Look(name string) LockState {
 // LookAll says so of all locks of which anything is known here, sorted by name; more is
 // how many are not listed that somebody here holds or wants. Those go before the ones
 // for which only a vote is lent: that is known to others, too.
-func (n *Node) LookAll() (list []LockState, more int) {
+func (n *Node) LookAll() (list []LockState, more int, reserved Reserved) {
 	n.mu.Lock()
 	defer n.unlock()
 	n.endExpired()
-	names := slices.Sorted(maps.Keys(n.locks))
+	names := n.inUse()
 	more = max(0, len(names)-maxListed)
 	if n.leaser != nil && more == 0 {
-		lent := slices.DeleteFunc(n.leaser.Lends(), func(name string) bool { return n.locks[name] != nil })
+		lent := slices.DeleteFunc(n.leaser.Lends(), func(name string) bool {
+			_, used := slices.BinarySearch(names, name)
+			return used || reservation.IsLine(name) || n.expiry.timers.Of(name) != nil
+		})
 		slices.Sort(lent)
 		names = append(names, lent...)
 	}
-	names = names[:min(len(names), maxListed)]
+	timed := n.expiry.timers.Locks()
+	if reserved.Majority = n.majority(); reserved.Majority > 0 {
+		if reserved.Count = len(timed); len(timed) > maxListed {
+			reserved.Cut = timed[maxListed]
+		}
+	}
+	names = append(names[:min(len(names), maxListed)], timed[:min(len(timed), maxListed)]...)
 	slices.Sort(names)
 	room := maxAllWaiters
-	for _, name := range names {
+	for _, name := range slices.Compact(names) {
 		s := n.lockState(name, min(room, maxWaiters))
+		if n.agreement.config.Reserves() {
+			s.Memo = n.leaser.Memo(name)
+			s.Memo.Text = memo.OnlyReservation(s.Memo.Text)
+		}
 		room -= len(s.Waiters)
 		list = append(list, s)
 	}
-	return list, more
+	return list, more, reserved
+}
+
+// Majority returns Reserved.Majority.
+func (n *Node) Majority() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.majority()
+}
+
+func (n *Node) majority() int {
+	if !n.agreement.config.Reserves() {
+		return 0
+	}
+	if stock := n.leaser.Stock(); stock.Limit == 0 || stock.Blank {
+		return 0
+	}
+	return len(n.cfg.Setup.Voters)/2 + 1
 }
 
 // lockState looks at one lock, and lists so many of its waiters. n.mu is held.
@@ -102,42 +150,34 @@ func (n *Node) lockState(name string, most int) LockState {
 			s.LentTo, s.LentFor = to, time.Duration(left)
 		}
 	}
-	list := func(about About, since time.Time) {
-		if len(s.Waiters) < most {
-			s.Waiters = append(s.Waiters, WaiterState{About: about, For: n.at.Sub(since)})
+	if t := n.expiry.timers.Of(name); t != nil {
+		s.Nonce, s.ReservedFor = t.Nonce, time.Duration(t.Ends.Sub(n.now))
+	}
+	if l := n.locks[name]; l != nil {
+		if h := l.exclusive(); h != nil && !h.Hidden() {
+			s.Hold = n.holdState(h)
 		} else {
-			s.More++
+			for _, h := range l.holds() {
+				if !h.Hidden() {
+					s.Sharers = append(s.Sharers, *n.holdState(h))
+				}
+			}
+			s.Stamp, s.WaitsFor = n.stampOf(l), n.missing(l)
 		}
 	}
-	for _, p := range n.parked[name] {
-		list(p.about, p.since)
-	}
-	l := n.locks[name]
-	if l == nil {
-		return s
-	}
-	for _, w := range l.waiters {
-		if !w.unlisted {
-			list(w.hold.about, w.hold.since)
-		}
-	}
-	s.Requested = l.requested
-	if h := l.exclusive(); h != nil && !h.Hidden() {
-		s.Hold = n.holdState(h)
-		return s
-	}
-	for _, h := range l.holds() {
-		if !h.Hidden() {
-			s.Sharers = append(s.Sharers, *n.holdState(h))
-		}
-	}
-	if l.open {
-		s.Stamp, s.WaitsFor = l.stamp, n.missing(l)
-		if n.leaser != nil {
-			s.Stamp = n.leaser.Asks(name).Time // A request may get a later stamp.
-		}
-	}
+	n.listWaiters(&s, most)
 	return s
+}
+
+// stampOf returns the Lamport time of a lock's open request, or 0.
+func (n *Node) stampOf(l *lock) algo.Time {
+	switch {
+	case !l.open:
+		return 0
+	case n.leaser != nil:
+		return n.leaser.Asks(l.name).Time // A request may get a later stamp.
+	}
+	return l.stamp
 }
 
 func (n *Node) holdState(h *Hold) *HoldState {
@@ -159,14 +199,15 @@ func (n *Node) Changed(name string) <-chan struct{} {
 	defer n.mu.Unlock()
 	c := n.watchers[name]
 	if c == nil {
-		if len(n.watchers) >= maxWatchers {
+		if len(n.watchedLines) >= maxWatchers {
 			n.notify("") // those who still look ask again
+			clear(n.watchedLines)
 		}
 		if n.watchers == nil {
-			n.watchers = make(map[string]chan struct{})
+			n.watchers, n.watchedLines = make(map[string]chan struct{}), make(map[string]string)
 		}
 		c = make(chan struct{})
-		n.watchers[name] = c
+		n.watchers[name], n.watchedLines[reservation.Line(name)] = c, name
 	}
 	return c
 }
@@ -183,6 +224,9 @@ func (n *Node) notify(name string) {
 		}
 		clear(n.watchers)
 		return
+	}
+	if reservation.IsLine(name) {
+		name = n.watchedLines[name]
 	}
 	for _, of := range [...]string{name, ""} {
 		if c := n.watchers[of]; c != nil {

@@ -24,7 +24,7 @@ func TestHeldIsListed(t *testing.T) {
 			}
 			holds = append(holds, h)
 		}
-		if list, more := nodes[0].LookAll(); len(list) != 1000 || more != 500 {
+		if list, more, _ := nodes[0].LookAll(); len(list) != 1000 || more != 500 {
 			t.Errorf("%d are listed, and %d are not", len(list), more)
 		}
 		for _, h := range holds {
@@ -33,7 +33,7 @@ func TestHeldIsListed(t *testing.T) {
 		if _, err := nodes[0].Acquire(t.Context(), "z", locker.Request{}); err != nil {
 			t.Fatal(err)
 		}
-		list, more := nodes[0].LookAll()
+		list, more, _ := nodes[0].LookAll()
 		listed := slices.ContainsFunc(list, func(s node.LockState) bool { return s.Name == "z" && s.Hold != nil })
 		sorted := slices.IsSortedFunc(list, func(a, b node.LockState) int { return cmp.Compare(a.Name, b.Name) })
 		if !listed || !sorted || len(list) != 1000 || more != 0 {

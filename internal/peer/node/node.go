@@ -125,6 +125,8 @@ type Node struct {
 	moved    chan struct{}            // closed when something about the peers changes; nil if nobody waits for it
 	watchers map[string]chan struct{} // likewise, about a lock, or, under "", about any
 
+	watchedLines map[string]string // the locks that are or were in watchers, by their lines
+
 	resumeSlots chan struct{} // It has an element for each ticket that is in resuming, or about to be.
 }
 

@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/rpc/fault"
@@ -120,27 +118,4 @@ func (h *Hold) writeReservation(ctx context.Context, c reservation.Change) (writ
 		return err
 	})
 	return written, err
-}
-
-// parked is a caller that waits in package gate.
-type parked struct {
-	about About
-	since time.Time
-}
-
-// Park lists a caller as a waiter for a lock, until leave is called. Its requests are to be Unlisted.
-func (n *Node) Park(lock string, r locker.Request) (leave func()) {
-	p := &parked{aboutOf(r), time.Now()}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.parked[lock] = append(n.parked[lock], p)
-	n.notify(lock)
-	return func() {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		if n.parked[lock] = slices.DeleteFunc(n.parked[lock], func(other *parked) bool { return other == p }); len(n.parked[lock]) == 0 {
-			delete(n.parked, lock)
-		}
-		n.notify(lock)
-	}
 }

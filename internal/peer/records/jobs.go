@@ -199,6 +199,12 @@ func (l *listing) dropRunning(ctx context.Context) error {
 func (l *listing) running(v *view.View, lock string) bool {
 	r := l.open[lock]
 	seen := v.Lock(lock)
+	if h := seen.Holder; h != nil && h.IsReservation() && algo.Token(h.Token) < r.token { // The run was a step.
+		if seen.Holder = nil; len(v.Silent) > 0 {
+			l.markUnknown(lock)
+			return true
+		}
+	}
 	hidden := seen.Holder == nil && (v.Incomplete != "" || seen.Lent != nil)
 	if !hidden && !mayGoOn(seen, r.token, l.list.Jobs[r.index].Running) {
 		return false

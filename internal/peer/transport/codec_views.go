@@ -21,6 +21,7 @@ const maxReport = maxFrame - 4096
 // encodeReport leaves out the locks for which there is no room.
 func encodeReport(r *board.Report) *wire.Report {
 	to := &wire.Report{More: uint32(r.More), Warning: r.Warning}
+	to.Majority, to.Reservations, to.ReservationsCut = uint32(r.Reserved.Majority), uint32(r.Reserved.Count), r.Reserved.Cut
 	for _, g := range r.Guests {
 		to.Guests = append(to.Guests, &wire.Guest{Name: string(g.Name), Incarnation: uint64(g.Incarnation), Up: g.Up, Reason: g.Reason, ForNs: int64(time.Since(g.Since))})
 	}
@@ -29,6 +30,9 @@ func encodeReport(r *board.Report) *wire.Report {
 		s := encodeLock(&r.Locks[i])
 		if room -= proto.Size(s) + sightHead; room < 0 {
 			to.More += uint32(len(r.Locks) - i)
+			if to.Reservations > 0 {
+				to.ReservationsCut = min(s.Lock, cmp.Or(to.ReservationsCut, s.Lock))
+			}
 			break
 		}
 		to.Locks = append(to.Locks, s)
@@ -41,12 +45,13 @@ const sightHead = 6
 
 func encodeLock(s *node.LockState) *wire.LockState {
 	to := &wire.LockState{Lock: s.Name, More: uint32(s.More), Stamp: uint64(s.Stamp), LentTo: string(s.LentTo), LentNs: int64(s.LentFor), MemoNumber: uint64(s.Memo.Number), Memo: []byte(s.Memo.Text)}
+	to.Nonce, to.ReservedNs, to.LineStamp = s.Nonce, int64(s.ReservedFor), uint64(s.LineStamp)
 	to.Held = encodeHeld(s.Hold)
 	for i := range s.Sharers {
 		to.Sharers = append(to.Sharers, encodeHeld(&s.Sharers[i]))
 	}
 	for _, w := range s.Waiters {
-		to.Waiting = append(to.Waiting, &wire.Waiting{About: encodeAbout(w.About), ForNs: int64(w.For)})
+		to.Waiting = append(to.Waiting, &wire.Waiting{About: encodeAbout(w.About), ForNs: int64(w.For), Step: w.Step, Line: uint32(w.Line)})
 	}
 	for _, name := range s.WaitsFor {
 		to.WaitsFor = append(to.WaitsFor, string(name))
@@ -68,6 +73,7 @@ func encodeAbout(a node.About) *wire.About {
 // decodeReport takes what another peer says as it is, but for what could not be shown.
 func decodeReport(r *wire.Report) board.Report {
 	to := board.Report{More: int(r.GetMore()), Warning: printable(r.GetWarning())}
+	to.Reserved = node.Reserved{Majority: int(r.GetMajority()), Count: int(r.GetReservations()), Cut: r.GetReservationsCut()}
 	for _, g := range r.GetGuests() {
 		to.Guests = append(to.Guests, node.PeerStatus{
 			Name: algo.PeerName(g.GetName()), Incarnation: algo.Incarnation(g.GetIncarnation()), Up: g.GetUp(),
@@ -86,14 +92,15 @@ func decodeLock(s *wire.LockState) node.LockState {
 	to := node.LockState{
 		Name: s.GetLock(), More: int(s.GetMore()), Stamp: algo.Time(s.GetStamp()),
 		LentTo: algo.PeerName(printable(s.GetLentTo())), LentFor: time.Duration(s.GetLentNs()),
-		Memo: algo.Memo{Number: algo.Token(s.GetMemoNumber()), Text: string(s.GetMemo())},
+		Memo:  algo.Memo{Number: algo.Token(s.GetMemoNumber()), Text: string(s.GetMemo())},
+		Nonce: s.GetNonce(), ReservedFor: time.Duration(s.GetReservedNs()), LineStamp: algo.Time(s.GetLineStamp()),
 	}
 	to.Hold = decodeHeld(s.GetHeld())
 	for _, h := range s.GetSharers() {
 		to.Sharers = append(to.Sharers, *decodeHeld(h))
 	}
 	for _, w := range s.GetWaiting() {
-		to.Waiters = append(to.Waiters, node.WaiterState{About: decodeAbout(w.GetAbout()), For: time.Duration(w.GetForNs())})
+		to.Waiters = append(to.Waiters, node.WaiterState{About: decodeAbout(w.GetAbout()), For: time.Duration(w.GetForNs()), Step: w.GetStep(), Line: int(w.GetLine())})
 	}
 	for _, name := range s.GetWaitsFor() {
 		to.WaitsFor = append(to.WaitsFor, algo.PeerName(printable(name)))

@@ -138,13 +138,17 @@ func (x *WatchRequest) GetLock() string {
 
 // Report is what a peer knows. Times are durations up to now.
 type Report struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Locks         []*LockState           `protobuf:"bytes,1,rep,name=locks,proto3" json:"locks,omitempty"`     // sorted by name
-	More          uint32                 `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`      // locks that are not listed
-	Warning       string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"` // what is wrong with the peer's store
-	Guests        []*Guest               `protobuf:"bytes,4,rep,name=guests,proto3" json:"guests,omitempty"`   // of a voter: the peers without a vote that may hold or want the lock
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Locks   []*LockState           `protobuf:"bytes,1,rep,name=locks,proto3" json:"locks,omitempty"`     // sorted by name
+	More    uint32                 `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`      // locks that are not listed
+	Warning string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"` // what is wrong with the peer's store
+	Guests  []*Guest               `protobuf:"bytes,4,rep,name=guests,proto3" json:"guests,omitempty"`   // of a voter: the peers without a vote that may hold or want the lock
+	// The rest is set by a voter whose store is not blank, in a cluster that allows reservations.
+	Majority        uint32 `protobuf:"varint,5,opt,name=majority,proto3" json:"majority,omitempty"`                                     // how many voters are a majority
+	Reservations    uint32 `protobuf:"varint,6,opt,name=reservations,proto3" json:"reservations,omitempty"`                             // how many the voter stores, in a report of all locks
+	ReservationsCut string `protobuf:"bytes,7,opt,name=reservations_cut,json=reservationsCut,proto3" json:"reservations_cut,omitempty"` // the lock from which on some may not be listed; empty if all are
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
@@ -203,6 +207,27 @@ func (x *Report) GetGuests() []*Guest {
 		return x.Guests
 	}
 	return nil
+}
+
+func (x *Report) GetMajority() uint32 {
+	if x != nil {
+		return x.Majority
+	}
+	return 0
+}
+
+func (x *Report) GetReservations() uint32 {
+	if x != nil {
+		return x.Reservations
+	}
+	return 0
+}
+
+func (x *Report) GetReservationsCut() string {
+	if x != nil {
+		return x.ReservationsCut
+	}
+	return ""
 }
 
 // Guest is a voter's link to a peer without a vote.
@@ -285,16 +310,19 @@ func (x *Guest) GetForNs() int64 {
 type LockState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lock          string                 `protobuf:"bytes,1,opt,name=lock,proto3" json:"lock,omitempty"`
-	Held          *Held                  `protobuf:"bytes,2,opt,name=held,proto3" json:"held,omitempty"`                                // absent if nobody there has the whole lock
-	Waiting       []*Waiting             `protobuf:"bytes,3,rep,name=waiting,proto3" json:"waiting,omitempty"`                          // in the order they came
-	More          uint32                 `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`                               // waiters that are not listed
-	Stamp         uint64                 `protobuf:"varint,5,opt,name=stamp,proto3" json:"stamp,omitempty"`                             // Lamport time of the first one's request; 0 if none is open
-	WaitsFor      []string               `protobuf:"bytes,6,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`        // whose messages that request needs
-	LentTo        string                 `protobuf:"bytes,7,opt,name=lent_to,json=lentTo,proto3" json:"lent_to,omitempty"`              // to whom the callee has lent its vote
-	LentNs        int64                  `protobuf:"varint,8,opt,name=lent_ns,json=lentNs,proto3" json:"lent_ns,omitempty"`             // for how long yet
-	MemoNumber    uint64                 `protobuf:"varint,9,opt,name=memo_number,json=memoNumber,proto3" json:"memo_number,omitempty"` // of the newest memo that is known there, as in RelayMemo; 0 in a report of all locks
-	Memo          []byte                 `protobuf:"bytes,10,opt,name=memo,proto3" json:"memo,omitempty"`
-	Sharers       []*Held                `protobuf:"bytes,11,rep,name=sharers,proto3" json:"sharers,omitempty"` // in the order in which they entered
+	Held          *Held                  `protobuf:"bytes,2,opt,name=held,proto3" json:"held,omitempty"`                                 // absent if nobody there has the whole lock
+	Waiting       []*Waiting             `protobuf:"bytes,3,rep,name=waiting,proto3" json:"waiting,omitempty"`                           // in the order they came
+	More          uint32                 `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`                                // waiters that are not listed
+	Stamp         uint64                 `protobuf:"varint,5,opt,name=stamp,proto3" json:"stamp,omitempty"`                              // Lamport time of the first one's request; 0 if none is open
+	WaitsFor      []string               `protobuf:"bytes,6,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`         // whose messages that request needs
+	LentTo        string                 `protobuf:"bytes,7,opt,name=lent_to,json=lentTo,proto3" json:"lent_to,omitempty"`               // to whom the callee has lent its vote
+	LentNs        int64                  `protobuf:"varint,8,opt,name=lent_ns,json=lentNs,proto3" json:"lent_ns,omitempty"`              // for how long yet
+	MemoNumber    uint64                 `protobuf:"varint,9,opt,name=memo_number,json=memoNumber,proto3" json:"memo_number,omitempty"`  // of the newest memo that is known there, as in RelayMemo
+	Memo          []byte                 `protobuf:"bytes,10,opt,name=memo,proto3" json:"memo,omitempty"`                                // in a report of all locks, only its reservation
+	Sharers       []*Held                `protobuf:"bytes,11,rep,name=sharers,proto3" json:"sharers,omitempty"`                          // in the order in which they entered
+	Nonce         uint64                 `protobuf:"fixed64,12,opt,name=nonce,proto3" json:"nonce,omitempty"`                            // of the reservation that the callee stores as a voter; 0 without one
+	ReservedNs    int64                  `protobuf:"varint,13,opt,name=reserved_ns,json=reservedNs,proto3" json:"reserved_ns,omitempty"` // what is left of its timer
+	LineStamp     uint64                 `protobuf:"varint,14,opt,name=line_stamp,json=lineStamp,proto3" json:"line_stamp,omitempty"`    // like stamp, for the lock's line
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -404,6 +432,27 @@ func (x *LockState) GetSharers() []*Held {
 		return x.Sharers
 	}
 	return nil
+}
+
+func (x *LockState) GetNonce() uint64 {
+	if x != nil {
+		return x.Nonce
+	}
+	return 0
+}
+
+func (x *LockState) GetReservedNs() int64 {
+	if x != nil {
+		return x.ReservedNs
+	}
+	return 0
+}
+
+func (x *LockState) GetLineStamp() uint64 {
+	if x != nil {
+		return x.LineStamp
+	}
+	return 0
 }
 
 type About struct {
@@ -562,6 +611,8 @@ type Waiting struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	About         *About                 `protobuf:"bytes,1,opt,name=about,proto3" json:"about,omitempty"`
 	ForNs         int64                  `protobuf:"varint,2,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"`
+	Step          bool                   `protobuf:"varint,3,opt,name=step,proto3" json:"step,omitempty"` // it waits to run a step under the reservation
+	Line          uint32                 `protobuf:"varint,4,opt,name=line,proto3" json:"line,omitempty"` // its place among the callee's callers in the lock's line; 0 unless it waits for the line
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -606,6 +657,20 @@ func (x *Waiting) GetAbout() *About {
 func (x *Waiting) GetForNs() int64 {
 	if x != nil {
 		return x.ForNs
+	}
+	return 0
+}
+
+func (x *Waiting) GetStep() bool {
+	if x != nil {
+		return x.Step
+	}
+	return false
+}
+
+func (x *Waiting) GetLine() uint32 {
+	if x != nil {
+		return x.Line
 	}
 	return 0
 }
@@ -757,18 +822,21 @@ const file_views_proto_rawDesc = "" +
 	"\x04from\x18\x03 \x01(\tR\x04from\"O\n" +
 	"\fWatchRequest\x12+\n" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x12\n" +
-	"\x04lock\x18\x02 \x01(\tR\x04lock\"\x96\x01\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\"\x81\x02\n" +
 	"\x06Report\x12/\n" +
 	"\x05locks\x18\x01 \x03(\v2\x19.conch.peers.v1.LockStateR\x05locks\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\rR\x04more\x12\x18\n" +
 	"\awarning\x18\x03 \x01(\tR\awarning\x12-\n" +
-	"\x06guests\x18\x04 \x03(\v2\x15.conch.peers.v1.GuestR\x06guests\"|\n" +
+	"\x06guests\x18\x04 \x03(\v2\x15.conch.peers.v1.GuestR\x06guests\x12\x1a\n" +
+	"\bmajority\x18\x05 \x01(\rR\bmajority\x12\"\n" +
+	"\freservations\x18\x06 \x01(\rR\freservations\x12)\n" +
+	"\x10reservations_cut\x18\a \x01(\tR\x0freservationsCut\"|\n" +
 	"\x05Guest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x0e\n" +
 	"\x02up\x18\x03 \x01(\bR\x02up\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x15\n" +
-	"\x06for_ns\x18\x05 \x01(\x03R\x05forNs\"\xda\x02\n" +
+	"\x06for_ns\x18\x05 \x01(\x03R\x05forNs\"\xb0\x03\n" +
 	"\tLockState\x12\x12\n" +
 	"\x04lock\x18\x01 \x01(\tR\x04lock\x12(\n" +
 	"\x04held\x18\x02 \x01(\v2\x14.conch.peers.v1.HeldR\x04held\x121\n" +
@@ -782,7 +850,12 @@ const file_views_proto_rawDesc = "" +
 	"memoNumber\x12\x12\n" +
 	"\x04memo\x18\n" +
 	" \x01(\fR\x04memo\x12.\n" +
-	"\asharers\x18\v \x03(\v2\x14.conch.peers.v1.HeldR\asharers\"\x8b\x01\n" +
+	"\asharers\x18\v \x03(\v2\x14.conch.peers.v1.HeldR\asharers\x12\x14\n" +
+	"\x05nonce\x18\f \x01(\x06R\x05nonce\x12\x1f\n" +
+	"\vreserved_ns\x18\r \x01(\x03R\n" +
+	"reservedNs\x12\x1d\n" +
+	"\n" +
+	"line_stamp\x18\x0e \x01(\x04R\tlineStamp\"\x8b\x01\n" +
 	"\x05About\x12\x14\n" +
 	"\x05label\x18\x01 \x01(\tR\x05label\x12\x14\n" +
 	"\x05trace\x18\x02 \x01(\tR\x05trace\x12\x0e\n" +
@@ -794,10 +867,12 @@ const file_views_proto_rawDesc = "" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x15\n" +
 	"\x06for_ns\x18\x03 \x01(\x03R\x05forNs\x12\x19\n" +
 	"\blease_ns\x18\x04 \x01(\x03R\aleaseNs\x12\x14\n" +
-	"\x05ended\x18\x05 \x01(\tR\x05ended\"M\n" +
+	"\x05ended\x18\x05 \x01(\tR\x05ended\"u\n" +
 	"\aWaiting\x12+\n" +
 	"\x05about\x18\x01 \x01(\v2\x15.conch.peers.v1.AboutR\x05about\x12\x15\n" +
-	"\x06for_ns\x18\x02 \x01(\x03R\x05forNs\"\xbb\x01\n" +
+	"\x06for_ns\x18\x02 \x01(\x03R\x05forNs\x12\x12\n" +
+	"\x04step\x18\x03 \x01(\bR\x04step\x12\x12\n" +
+	"\x04line\x18\x04 \x01(\rR\x04line\"\xbb\x01\n" +
 	"\fSteerRequest\x12+\n" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +
