@@ -189,6 +189,11 @@ func TestMarkWithABlankVoter(t *testing.T) {
 					t.Errorf("marked %t: %s is %v, and blocked by %q", marked, name, h, v.Blocked)
 				}
 			}
+			ctx, cancel := context.WithTimeout(t.Context(), 2*conch.DefaultTTL)
+			defer cancel()
+			if err := w.peers["a"].Mutex("x").DoHold(ctx, func(context.Context, *conch.Hold) error { return nil }); (err != nil) != marked {
+				t.Errorf("marked %t: a plain lock returns %v", marked, err)
+			}
 			w.start("", "b")
 			await(t, "c to count again", func() bool { return w.peers["a"].Health().Survives == 1 })
 			lock(t, w.peers["a"])
