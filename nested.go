@@ -34,11 +34,10 @@ func outerJobOf(lock string) (j outerJob) {
 	return j
 }
 
-// acquireOutsideJob acquires the lock, unless the job that has started this program holds it. A process
-// that has left the job, such as its successor, may wait for the lock.
+// acquireOutsideJob acquires the lock, unless the job that has started this program holds it.
 func (m *Mutex) acquireOutsideJob(ctx context.Context, s settings) (*Hold, error) {
 	outer := outerJobOf(m.name)
-	if outer.token != "" && (outer.inside || s.Try) && m.heldWith(ctx, outer.token) {
+	if m.heldBy(ctx, outer, s.Try) {
 		return nil, errInsideJob
 	}
 	if s.isJob() || s.Try { // An earlier release of conch lock tells only of a rerun.
@@ -51,6 +50,12 @@ func (m *Mutex) acquireOutsideJob(ctx context.Context, s settings) (*Hold, error
 		return nil, errInsideJob
 	}
 	return h, err
+}
+
+// heldBy reports whether a request must fail because a job holds the lock. A process that has left the
+// job, such as its successor, may wait.
+func (m *Mutex) heldBy(ctx context.Context, j outerJob, try bool) bool {
+	return j.token != "" && (j.inside || try) && m.heldWith(ctx, j.token)
 }
 
 // heldWith reports whether the peers know of a hold with a token. An environment may be about a hold

@@ -26,7 +26,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"Run works under a lost hold", "TestSuite/run_after", "../../Hold.Run", "err := h.inner.Err(); err != nil", "err := h.inner.Err(); false"},
 	{"a leader waits for itself", "LeadInsideLead", "../../Mutex.acquire", "outer != nil", "false"},
 	{"a job's lock is taken for its own function", "LockInsideJob", "../../Mutex.acquire", "try && outer.run == nil", "try"},
-	{"a job's lock is taken for its own program", "LockInsideJob", "../../Mutex.acquireOutsideJob", "(outer.inside || s.Try)", "outer.inside"},
+	{"a job's lock is taken for its own program", "LockInsideJob", "../../Mutex.heldBy", "(j.inside || try)", "j.inside"},
 	{"only a view tells of the job around", "LockInsideJob", "../../Mutex.acquireOutsideJob", "err != nil && outer.inside", "false"},
 	{"a panic keeps the lead", "LeadPanics", "../../Hold.do", "defer func() { unlocked = h.Unlock() }()", ""},
 }
