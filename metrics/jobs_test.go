@@ -151,7 +151,7 @@ func TestMetricsOfAFailedAndPausedJob(t *testing.T) {
 			}
 		}
 		states := func(state string) (series []string) {
-			for _, s := range []string{"failed", "hung", "ok", "overdue", "paused", "running"} {
+			for _, s := range []string{"failed", "hung", "ok", "overdue", "paused", "running", "unknown"} {
 				series = append(series, fmt.Sprintf(`conch_job_state{lock="other"}{state=%q} 0`, s))
 			}
 			return slices.Insert(series, 0, fmt.Sprintf(`conch_job_state{lock="export"}{state=%q} 1`, state))
@@ -169,5 +169,20 @@ func TestMetricsOfAFailedAndPausedJob(t *testing.T) {
 			`conch_job_overdue{lock="export"} 0`, `conch_job_overdue{lock="other"} 0`,
 			`conch_job_pause_overlong{lock="export"} 1`, `conch_job_pause_overlong{lock="other"} 0`,
 			`conch_job_paused_timestamp_seconds{by=""}{lock="other"} 0`, fmt.Sprint(`conch_job_paused_timestamp_seconds{by="the operator"}{lock="export"} `, now))
+	})
+}
+
+func TestKeyWithoutAttemptsKeepsItsAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := metrics.New(metrics.Options{})
+		job := conchtest.New(t, 1, func(cfg *conch.Config) { cfg.Observer = m }).Peer("a").Mutex("export")
+		for key, result := range []error{exitCode(2), nil} {
+			err := job.Do(t.Context(), func(context.Context, conch.Token) error { return result }, conch.Once(fmt.Sprint(key)), conch.WithAttempts(1))
+			if !errors.Is(err, result) {
+				t.Fatal(err)
+			}
+		}
+		wantSeries(t, m, `conch_job_failing{lock="export"} 1`, `conch_job_failing{lock="other"} 0`,
+			`conch_job_consecutive_failures{lock="export"} 0`, `conch_job_consecutive_failures{lock="other"} 0`)
 	})
 }
