@@ -182,7 +182,7 @@ func TestKeyWithoutAttemptsKeepsItsAlert(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		wantSeries(t, m, `conch_job_failing{lock="export"} 1`, `conch_job_failing{lock="other"} 0`,
-			`conch_job_consecutive_failures{lock="export"} 0`, `conch_job_consecutive_failures{lock="other"} 0`)
+		wantSeries(t, m, `conch_job_failing{lock="export"} 1`, `conch_job_failing{lock="other"} 0`)
+		wantSeries(t, m, `conch_job_consecutive_failures{lock="export"} 0`, `conch_job_consecutive_failures{lock="other"} 0`)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/view"
 )
 
@@ -53,6 +54,7 @@ func TestHistoryOfALongGap(t *testing.T) {
 
 // Without pauses and failures, the gaps add up to the missed runs, also when the clocks are changed.
 func TestGapsAreTheMissedRuns(t *testing.T) {
+	longtest.Skip(t)
 	for _, every := range []string{"day", "6h", "90m"} {
 		l := newLock(t)
 		for day := 0; day < 365; day += 1 + day%3 {
