@@ -107,7 +107,7 @@ func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 	case r.Err != nil:
 		return exit.With(r.Code, r.Err)
 	case r.TimedOut:
-		return exit.With(exit.TimedOut, fmt.Errorf("lock %q: the command ran for longer than --max-time %s, %s", hold.Lock(), o.maxTime, afterMaxTime(r)))
+		return exit.With(exit.TimedOut, fmt.Errorf("lock %q: %s ran for longer than --max-time %s, %s", hold.Lock(), lastToRun(r), o.maxTime, afterMaxTime(r)))
 	case unlocked != nil:
 		return exit.With(o.codeLost, fmt.Errorf("unlock %q: %w", hold.Lock(), unlocked))
 	case r.Ours:
@@ -116,6 +116,15 @@ func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {
 		return exit.With(r.Code, nil)
 	}
 	return nil
+}
+
+// lastToRun says, as the subject of a sentence, what was running when the run was ended. The flag
+// comes early, because a job's record keeps only the beginning of a long text.
+func lastToRun(r command.Result) string {
+	if r.Background == nil {
+		return "the command"
+	}
+	return fmt.Sprintf("the background process %s, which --command-only would leave running,", r.Background)
 }
 
 // afterMaxTime says, as the end of a sentence, what has become of a command that ran for too long.

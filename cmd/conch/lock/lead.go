@@ -139,7 +139,7 @@ func howEnded(r command.Result) string {
 	case r.Err != nil:
 		return "the command cannot be run: " + r.Err.Error()
 	case r.TimedOut:
-		return "the command ran for longer than --max-time, " + afterMaxTime(r)
+		return lastToRun(r) + " ran for longer than --max-time, " + afterMaxTime(r)
 	case r.Signal != 0:
 		return fmt.Sprintf("the command was ended by signal %d, %s", r.Signal, r.Signal)
 	}

@@ -230,8 +230,12 @@ func (o *onceFlags) record(stopped context.Context, hold *held, r command.Result
 	case r.Code != 0 || r.Err != nil:
 		err = hold.Fail(ctx, failure{howEnded(r), r.Code})
 	case r.Told:
-		say(fmt.Sprintf("lock %q: the command was told to stop, so %q does not count as done", hold.Lock(), hold.Key()))
-		err = hold.Fail(ctx, failure{text: "the command was told to stop, and has ended with exit code 0"})
+		text := lastToRun(r) + " was told to stop"
+		say(fmt.Sprintf("lock %q: %s, so %q does not count as done", hold.Lock(), text, hold.Key()))
+		if r.Background == nil {
+			text += ", and has ended with exit code 0"
+		}
+		err = hold.Fail(ctx, failure{text: text})
 	default:
 		err = hold.Complete(ctx)
 	}

@@ -28,11 +28,9 @@
 //
 // If we are stopped (SIGSTOP, a debugger) or killed, a [keeper] does it in our place.
 // It is no ancestor of the job, as the shell has started us and not the keeper. So
-// on Linux it goes by the command's group and by a variable in the environment, and
-// takes all descendants of what it finds. A process gets away that has left the
-// group (or the group is shared with others), has lost its parent, and has none of our
-// environment (a daemon started with env -i) or hides it (gpg-agent). Elsewhere it kills
-// the group.
+// on Linux it notes the job's processes twice a second, and ends them with their sessions
+// and descendants. It finds younger ones by the command's group and by a variable in the
+// environment. Elsewhere it kills the group.
 //
 // Both can only be stopped or killed together on purpose, or with the command: by a
 // service manager, which then kills the whole cgroup, or when the machine sleeps. If
@@ -102,7 +100,7 @@ type Spec struct {
 	// Listening is called when signals reach the command, or will when it has started.
 	// If ctx has ended by then, it is not started. Nil: nobody wants to know.
 	Listening func()
-	// Signals are sent to the command's group as they come; nil if none will.
+	// Signals are passed on to the command as they come; nil if none will.
 	Signals <-chan syscall.Signal
 	// Keeper are the arguments with which this program calls [Keep] when it is started
 	// again: that process ends the command if ours is stopped or killed. Nil: none does.
@@ -113,6 +111,15 @@ type Spec struct {
 	// Warn is told what the user should know meanwhile, in a line without an end of
 	// line. Run does not return before it has.
 	Warn func(string)
+}
+
+// waitingFor tells the user which processes keep the hold after the command has ended.
+func (s Spec) waitingFor(names string) string {
+	text := fmt.Sprintf("waiting for %s, left in the background by the command", names)
+	if s.Service {
+		return text
+	}
+	return text + ". Ctrl-C, --max-time or a lost lock ends such processes. To leave a service running, use --command-only"
 }
 
 // Command is a program that was found.
@@ -144,6 +151,9 @@ type Result struct {
 	Told bool
 	// TimedOut says that the command, or what it left behind, ran for longer than Spec.MaxTime.
 	TimedOut bool
+	// Background is a process that was still waited for after the command had ended, when
+	// Spec.MaxTime or a signal ended the run. Otherwise it is nil.
+	Background *Process
 	// Immune are the processes that Spec.MaxTime could not end, because they belong to another user.
 	Immune []Process
 	// Left are the processes that could not be ended before the hold did.

@@ -88,10 +88,10 @@ func TestEnvironment(t *testing.T) {
 // The environment tells of the last runs around this one, and not of ever more.
 func TestJobsAround(t *testing.T) {
 	for range 2 * maxAround {
-		_, entry := newJob(time.Now())
+		_, entry := newJob(time.Now(), new(tree))
 		t.Setenv(jobEnv, strings.TrimPrefix(entry, jobEnv+"="))
 	}
-	j, entry := newJob(time.Now())
+	j, entry := newJob(time.Now(), new(tree))
 	if n := len(strings.Fields(entry)); n != maxAround || !strings.HasSuffix(entry, " "+j.Name) {
 		t.Errorf("%d jobs: %s", n, entry)
 	}

@@ -57,6 +57,7 @@ func (r *runner) limitTime(now time.Time) time.Time {
 	}
 	if !r.result.TimedOut {
 		r.result.TimedOut, r.timeUp = true, now
+		r.noteBackground()
 		r.findImmune()
 		r.sendAll(unix.SIGTERM)
 		if r.lasts() {
@@ -70,6 +71,16 @@ func (r *runner) limitTime(now time.Time) time.Time {
 		r.findImmune() // The command may have started others since SIGTERM.
 	}
 	return r.kill(now)
+}
+
+// noteBackground sets Result.Background, before the job is told to end.
+func (r *runner) noteBackground() {
+	if !r.exited || r.told {
+		return
+	}
+	if left := r.spec.awaited(r.tree.survey()); len(left) > 0 {
+		r.result.Background = &Process{left[0].pid, left[0].name}
+	}
 }
 
 // findImmune adds the processes that we may not signal to the result.
@@ -87,7 +98,7 @@ func (r *runner) attend(now time.Time) time.Time {
 	if r.told {
 		if r.toldTerm.IsZero() {
 			r.toldTerm = now
-			r.sendAll(unix.SIGTERM)
+			r.terminateRest()
 			r.sendAll(unix.SIGCONT)
 		}
 		if at := r.toldTerm.Add(r.spec.KillAfter); now.Before(at) {
@@ -97,8 +108,8 @@ func (r *runner) attend(now time.Time) time.Time {
 	}
 	if !r.warnAt.IsZero() && !now.Before(r.warnAt) {
 		r.warnAt = time.Time{}
-		if left := r.tree.survey(); len(left) > 0 {
-			r.warn(fmt.Sprintf("waiting for %s, left in the background by the command", names(left)))
+		if left := r.spec.awaited(r.tree.survey()); len(left) > 0 {
+			r.warn(r.spec.waitingFor(names(left)))
 		}
 	}
 	return r.warnAt

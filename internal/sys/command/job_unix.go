@@ -43,12 +43,14 @@ func (c *Command) ignore(signals ...os.Signal) {
 	}
 }
 
-// heed undoes ignore.
-func (c *Command) heed() {
-	for _, s := range c.ignored {
-		signal.Reset(s)
+// heed undoes ignore for the next command, and returns the signals to ignore again if that command
+// does not start.
+func (c *Command) heed() (signals []os.Signal) {
+	signals, c.ignored = c.ignored, nil
+	for _, s := range signals {
+		signal.Notify(make(chan os.Signal, 1), s) // Reset would leave it ignored. A handler is not inherited.
 	}
-	c.ignored = nil
+	return signals
 }
 
 // part has us leave the group that the command shares with others: what the terminal
@@ -93,16 +95,18 @@ func (r *runner) handle(s syscall.Signal) {
 			r.send(s)
 		}
 	case unix.SIGTERM, unix.SIGHUP:
+		r.noteBackground()
 		r.told = true
-		r.send(s)
+		r.pass(s)
 		if r.lasts() {
 			r.send(unix.SIGCONT) // what is stopped could not end, as shells know
 		}
 	case unix.SIGINT, unix.SIGQUIT:
+		r.noteBackground()
 		r.told = r.told || r.exited // a living command may take it for something else
 		r.send(s)
 	default:
-		r.send(s)
+		r.pass(s)
 	}
 }
 

@@ -35,6 +35,9 @@ type job struct {
 	Name   string // in the environment, see jobEnv
 	Group  int    // the command's; 0: nobody is in it, and the number may become somebody else's
 	Until  int64  // when to kill everybody, by monotonic; 0: not by time
+
+	Session   int  // the runner's, which has other processes than the job's
+	OnlyChild bool // The runner had no children before the command, so every orphan that it adopts is the job's.
 }
 
 // monotonic reads a clock that is the same for all processes, in nanoseconds.
@@ -138,7 +141,7 @@ func (k *keeper) hasKilled() bool {
 	return k.killed
 }
 
-// lookEvery is the longest time for which a keeper sleeps.
+// lookEvery is how often a keeper notes the job's processes.
 const lookEvery = 500 * time.Millisecond
 
 // wait returns how long the keeper may sleep, or 0 if the job must end now. Timers may run slower
@@ -160,13 +163,24 @@ func Keep() error {
 	signal.Ignore(unix.SIGINT, unix.SIGTERM, unix.SIGHUP, unix.SIGQUIT) // as is sent to all processes of a service
 	signal.Ignore(unix.SIGPIPE)                                         // A runner that is gone reads no report.
 	var j job
+	var nextLook time.Time
+	seen := tracker{self: os.Getpid()}
 	buf := make([]byte, 4096)
 	for rest := []byte(nil); ; {
+		if j.Name != "" && !time.Now().Before(nextLook) {
+			if j.wait(monotonic()) > lookEvery/10 { // A look must not delay the end.
+				seen.note(j)
+			}
+			nextLook = time.Now().Add(lookEvery)
+		}
 		wait := j.wait(monotonic())
+		if !nextLook.IsZero() {
+			wait = min(wait, max(time.Until(nextLook), 0)+time.Millisecond)
+		}
 		// What was told is read before the time is believed to be over.
 		n, err := unix.Poll([]unix.PollFd{{Fd: 0, Events: unix.POLLIN}}, int(wait.Milliseconds()))
 		if err == nil && n == 0 && wait == 0 {
-			j.end(false)
+			j.end(seen, false)
 			j.Until, j.Group = 0, 0 // the number may become somebody else's
 		}
 		if err != nil || n == 0 {
@@ -175,7 +189,7 @@ func Keep() error {
 		switch n, err = unix.Read(0, buf); {
 		case err == unix.EINTR || err == unix.EAGAIN:
 		case err != nil || n == 0:
-			j.end(true)
+			j.end(seen, true)
 			return nil
 		default:
 			rest = append(rest, buf[:n]...)
@@ -193,7 +207,7 @@ func Keep() error {
 // end kills everybody of the job, in rounds until nobody new appears for some time: in one
 // look a process can slip away whose parent ends, or that is about to become another
 // program and has no environment for a moment. Gone says that the runner is.
-func (j job) end(gone bool) {
+func (j job) end(seen tracker, gone bool) {
 	if j.Name == "" {
 		return // nothing was begun
 	}
@@ -201,7 +215,7 @@ func (j job) end(gone bool) {
 	for quiet := 0; quiet < 20; time.Sleep(time.Millisecond) {
 		parent := os.Getppid()
 		quiet++
-		for _, p := range j.survey(parent) {
+		for _, p := range seen.survey(j, parent) {
 			if !killed[p.pid] {
 				quiet = 0
 			}
@@ -221,7 +235,9 @@ func (j job) end(gone bool) {
 }
 
 // newJob returns a job, and what names it in the environment.
-func newJob(now time.Time) (job, string) {
+func newJob(now time.Time, t *tree) (job, string) {
 	name, entry := nameJob(now.UnixNano())
-	return job{Runner: os.Getpid(), Name: name}, entry
+	session, _ := unix.Getsid(0)                           // It cannot fail for the caller.
+	onlyChild := len(t.strangers) == 0 && os.Getpid() != 1 // Process 1 adopts everybody's orphans.
+	return job{Runner: os.Getpid(), Name: name, Session: session, OnlyChild: onlyChild}, entry
 }

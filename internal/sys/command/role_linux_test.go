@@ -40,6 +40,8 @@ func TestMain(m *testing.M) {
 		os.Exit(roleRun())
 	case "echo", "echo, too":
 		os.Exit(roleEcho(role == "echo"))
+	case "manager":
+		os.Exit(roleManager())
 	case "":
 		os.Exit(pulse.Main(m))
 	default:
@@ -192,6 +194,9 @@ func roleRun() int {
 	if a, b, err := os.Pipe(); err == nil {
 		a.Close()
 		b.Close()
+	}
+	if os.Getenv("COMMAND_TWICE") != "" {
+		c.Run(ctx, hold)
 	}
 	before, goroutines := holdings(), runtime.NumGoroutine()
 	result := c.Run(ctx, hold, strings.Fields(os.Getenv("COMMAND_ENV"))...)

@@ -106,7 +106,7 @@ func TestStreams(t *testing.T) {
 // TestSignals has each one reach the whole group once, however often it is sent.
 func TestSignals(t *testing.T) {
 	for _, end := range []string{"TERM", "cancel"} {
-		r := startRun(t, nil, "env", "COMMAND_ROLE=echo", executablePath(t))
+		r := startRun(t, []string{"COMMAND_KILL_AFTER=200ms"}, "env", "COMMAND_ROLE=echo", executablePath(t))
 		r.expect(2, "ready")
 		for _, s := range []unix.Signal{unix.SIGINT, unix.SIGHUP, unix.SIGQUIT, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH, unix.SIGINT, unix.SIGINT} {
 			r.signal(s)
@@ -261,7 +261,7 @@ func TestLeftBehind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := startRun(t, []string{"COMMAND_TTL=5s", "COMMAND_KILL_AFTER=200ms"}, "sh", "-c", c.script)
 			// The child of a shell has its name until it runs sleep.
-			if got := r.warning(); !strings.HasPrefix(got, "waiting for s") || !strings.HasSuffix(got, "left in the background by the command") {
+			if got := r.warning(); !strings.HasPrefix(got, "waiting for s") || !strings.Contains(got, "left in the background by the command") || !strings.HasSuffix(got, "use --command-only") {
 				t.Errorf("it says: %s", got)
 			}
 			if c.signal != 0 {
@@ -280,7 +280,9 @@ func TestWarningBlocks(t *testing.T) {
 	r := startRun(t, []string{"COMMAND_TTL=3s", "COMMAND_PAGER=yes"}, "sh", "-c", `sleep 1000 & exit 3`)
 	r.warning()
 	r.order("stay")
-	eventually(t, "what was left behind has ended", func() bool { return len(family(func(p process) bool { return p.parent == r.Process.Pid })) == 0 })
+	eventually(t, "what was left behind has ended", func() bool {
+		return len(living(family(processes(), func(p process) bool { return p.parent == r.Process.Pid }))) == 0
+	})
 	r.order("heard")
 	r.inTime(r.wait())
 }

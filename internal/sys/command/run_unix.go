@@ -50,6 +50,8 @@ type runner struct {
 	limit     time.Time      // when the lease of a stopped command ends that we did not stop with; zero: there is none
 	frozen    []int          // who was stopped outside of the group
 
+	term      termination
+	exitedAt  time.Time
 	termed    bool                    // SIGTERM was sent because of the hold
 	told      bool                    // our user wants an end: SIGTERM, SIGHUP or the end of the context
 	toldTerm  time.Time               // when those left behind were sent SIGTERM for that
@@ -66,8 +68,9 @@ type runner struct {
 // started. A hold that has ended, or whose lease is about to end, ends them: with
 // SIGTERM, then SIGKILL, before the lease ends. As long as the lease is kept, Run
 // does not return while one of them lives, also one that was left in the
-// background on purpose (but see [Spec.CommandOnly]); SIGINT and SIGTERM end those. The end of ctx is like
-// SIGTERM. Each of env is NAME=VALUE and replaces what the environment has.
+// background on purpose (but see [Spec.CommandOnly]); SIGINT and SIGTERM end those. Only key
+// agents, such as gpg-agent, are not waited for. The end of ctx is like SIGTERM.
+// Each of env is NAME=VALUE and replaces what the environment has.
 func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	r := &runner{
 		spec: c.spec, hold: hold, renewed: hold.Renewed(), watch: watch{long: c.spec.LongLease, killAfter: c.spec.KillAfter},
@@ -93,16 +96,19 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 	r.tty = openTerminal()
 	defer r.tty.close()
 	var name string
-	r.keeper.job, name = newJob(time.Now())
+	r.keeper.job, name = newJob(time.Now(), r.tree)
 	r.startKeeper() // first, so that there is no moment without it
 	defer r.warnings.Wait()
 	defer r.keeper.end()
 	env = append(slices.Clip(env), name)
-	c.heed()
+	heeded := c.heed()
 	if o, _ := r.look(time.Now()); o != carryOn { // The hold may have ended during the preparations.
+		c.ignore(heeded...)
 		return Result{Code: 128 + int(unix.SIGTERM), Lost: true, Err: errEnded}
 	}
 	if err := r.start(c, environment(os.Environ(), env)); err != nil {
+		c.ignore(heeded...)
+		r.tty.take()
 		return Result{Code: err.Code, Err: err}
 	}
 	if c.spec.MaxTime > 0 {
@@ -177,7 +183,6 @@ func (r *runner) start(c *Command, env []string) *StartError {
 	}
 	r.tty.given = attr.Sys.Foreground // a child that has failed may have got as far as that, too
 	if err != nil {
-		r.tty.take()
 		return startError(c, err)
 	}
 	r.command, r.group = pid, pid
@@ -233,6 +238,7 @@ func (r *runner) loop(ctx context.Context) {
 			r.result.Lost = true
 			r.warn("the command was killed, because this process was stopped until the lease ended")
 		}
+		r.terminateWorkers(time.Now())
 		if over || r.leaves() {
 			return
 		}
@@ -245,8 +251,11 @@ func (r *runner) loop(ctx context.Context) {
 		}
 		now := time.Now()
 		wake := earlier(earlier(r.enforce(now), r.limitTime(now)), r.inform(now))
+		wake = earlier(wake, r.term.due)
 		if r.exited {
-			wake = earlier(wake, r.tree.again(now))
+			// No signal says that a process has become an agent, or that an agent's child has ended.
+			agents := now.Add(min(max(now.Sub(r.exitedAt), leftQuiet), time.Minute))
+			wake = earlier(earlier(wake, agents), r.tree.again(now))
 		}
 		if r.abandon(now) {
 			return
@@ -263,7 +272,7 @@ func (r *runner) loop(ctx context.Context) {
 			r.early--
 		case s := <-r.spec.Signals:
 			r.result.Told = true
-			r.send(s)
+			r.pass(s)
 		case <-ctxDone:
 			ctxDone = nil
 			r.handle(unix.SIGTERM)
@@ -279,7 +288,22 @@ func (r *runner) loop(ctx context.Context) {
 // leaves says that the command has ended, and that what it has left behind is to go on.
 // Whatever was told to end, or is stopped with us, is not left like that.
 func (r *runner) leaves() bool {
-	return r.spec.CommandOnly && r.exited && !r.told && !r.result.Lost && !r.result.TimedOut && !r.forfeited && !r.suspended
+	return r.exited && !r.told && !r.result.Lost && !r.result.TimedOut && !r.forfeited && !r.suspended &&
+		(r.spec.CommandOnly || r.onlyAgents())
+}
+
+// onlyAgents reports whether nothing but key agents is left. A survey can miss a process that forks
+// and ends. But that process is then a child of ours that the survey lacks, because nothing is reaped
+// in between. Where the kernel does not list children, the second survey has to do.
+func (r *runner) onlyAgents() bool {
+	for range 2 {
+		left := r.tree.survey()
+		missed := func(pid int) bool { return !slices.Contains(pids(left), pid) }
+		if len(left) == 0 || len(r.spec.awaited(left)) > 0 || slices.ContainsFunc(r.tree.orphans(), missed) {
+			return false
+		}
+	}
+	return true
 }
 
 // reap learns what has become of our children: the command, and whoever has lost
@@ -334,7 +358,7 @@ func (r *runner) speaks(pid int) bool {
 
 // exit notes how the command has ended.
 func (r *runner) exit(status unix.WaitStatus) {
-	r.exited = true
+	r.exited, r.exitedAt = true, time.Now()
 	r.stopped = 0
 	r.result.Code = status.ExitStatus()
 	if status.Signaled() {

@@ -164,6 +164,9 @@ func (r *runner) loop(ctx context.Context, exit <-chan uint32) {
 		}
 		if !empty && !r.timeUp.IsZero() && !now.Before(r.timeUp) {
 			r.result.TimedOut, r.timeUp = true, time.Time{}
+			if left := r.job.processes(); r.exited && len(left) > 0 {
+				r.result.Background = &left[0]
+			}
 		}
 		switch failed := r.spec.Service && !r.spec.CommandOnly && r.result.Code != 0; {
 		case r.result.Lost || r.unkept || r.result.TimedOut || ctx.Err() != nil || r.exited && (r.result.Told || failed):
@@ -204,7 +207,7 @@ func (r *runner) mentionLeft(now time.Time) {
 	}
 	r.warnAt = time.Time{}
 	if left := r.job.processes(); len(left) > 0 {
-		r.warn(fmt.Sprintf("waiting for %s, left in the background by the command", some(left)))
+		r.warn(r.spec.waitingFor(some(left)))
 	}
 }
 

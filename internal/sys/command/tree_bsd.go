@@ -12,12 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// process is one of the command's, or here: all of its group together.
-type process struct {
-	pid, group int
-	name       string
-	stopped    bool
-}
+func (process) program() string { return "" }
 
 // tree finds the command's processes, of which here only the group is known.
 type tree struct {
@@ -40,8 +35,12 @@ func (t *tree) again(now time.Time) time.Time { return now.Add(50 * time.Millise
 // SIGSTOP counts as stopped: there is no portable way to see that it is.
 func (t *tree) survey() []process { return inGroup(t.group) }
 
-// survey returns the group, too. Nothing else is known of who has started whom.
-func (j job) survey(int) []process { return inGroup(j.Group) }
+// tracker finds only the group, too. Nothing else is known of who has started whom.
+type tracker struct{ self int }
+
+func (*tracker) note(job) {}
+
+func (*tracker) survey(j job, _ int) []process { return inGroup(j.Group) }
 
 func inGroup(group int) []process {
 	if group == 0 || unix.Kill(-group, 0) == unix.ESRCH {

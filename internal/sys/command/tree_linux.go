@@ -13,12 +13,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// process is one of the machine, as /proc tells.
-type process struct {
-	pid, parent, group, session int
-	thread                      int // a thread that lives, unless the process is dead
-	name                        string
-	stopped, dead               bool
+// statSize is enough for the fields of /proc/PID/stat that parseStat reads.
+const statSize = 1024
+
+// program returns the name of the file that the process runs, or "" if that is hidden. For a script
+// it returns the interpreter.
+func (p process) program() string {
+	path, _ := os.Readlink("/proc/" + strconv.Itoa(p.thread) + "/exe")
+	return strings.TrimSuffix(path[strings.LastIndexByte(path, '/')+1:], " (deleted)")
 }
 
 // tree finds the command's processes: our descendants, in its group or not. While
@@ -88,19 +90,12 @@ func (t *tree) again(now time.Time) time.Time {
 // forks and ends meanwhile may be missed, and is found when looked for again.
 func (t *tree) survey() []process {
 	self := os.Getpid()
-	return family(func(p process) bool {
+	return living(family(processes(), func(p process) bool {
 		if p.parent == self {
 			return !t.strangers[p.pid] && p.pid != t.keeper.pid
 		}
 		return !t.adopts && t.keeper.job.has(p)
-	})
-}
-
-// survey returns who of the job lives. They are our siblings, and what descends from
-// them: children of the runner, or of whoever has taken them, and us, from it.
-func (j job) survey(parent int) []process {
-	self, anyParent := os.Getpid(), !canAdopt()
-	return family(func(p process) bool { return (p.parent == parent || anyParent) && p.pid != self && j.has(p) })
+	}))
 }
 
 // has reports whether a process is in the job's group, or has the job in its environment.
@@ -117,31 +112,8 @@ func (j job) named(thread int) bool {
 	return false
 }
 
-// family returns the living among the processes that belong, and among all that descend from these.
-func family(belongs func(process) bool) []process {
-	all := processes()
-	children := make(map[int][]int, len(all))
-	var queue []int
-	for i, p := range all {
-		children[p.parent] = append(children[p.parent], i)
-		if belongs(p) {
-			queue = append(queue, i)
-		}
-	}
-	var found []process
-	seen := make(map[int]bool)
-	for ; len(queue) > 0; queue = queue[1:] {
-		p := all[queue[0]]
-		if seen[p.pid] {
-			continue
-		}
-		seen[p.pid] = true
-		if !p.dead {
-			found = append(found, p)
-		}
-		queue = append(queue, children[p.pid]...)
-	}
-	return found
+func living(list []process) []process {
+	return slices.DeleteFunc(list, func(p process) bool { return p.dead })
 }
 
 // orphans returns our children, the command among them. Where the kernel has no
@@ -158,11 +130,16 @@ func (t *tree) orphans() []int {
 		}
 		return found
 	}
-	threads, _ := os.ReadDir("/proc/self/task")
+	return slices.DeleteFunc(childrenOf("/proc/self"), func(pid int) bool { return t.strangers[pid] || pid == t.keeper.pid })
+}
+
+// childrenOf returns the children of the process with the given directory in /proc.
+func childrenOf(dir string) (found []int) {
+	threads, _ := os.ReadDir(dir + "/task")
 	for _, thread := range threads {
-		list, _ := os.ReadFile("/proc/self/task/" + thread.Name() + "/children")
+		list, _ := os.ReadFile(dir + "/task/" + thread.Name() + "/children")
 		for _, field := range bytes.Fields(list) {
-			if pid, err := strconv.Atoi(string(field)); err == nil && !t.strangers[pid] && pid != t.keeper.pid {
+			if pid, err := strconv.Atoi(string(field)); err == nil {
 				found = append(found, pid)
 			}
 		}
@@ -179,7 +156,7 @@ func processes() []process {
 	defer dir.Close()
 	names, _ := dir.Readdirnames(-1)
 	var list []process
-	buf := make([]byte, 1024)
+	buf := make([]byte, statSize)
 	for _, name := range names {
 		if name[0] < '0' || name[0] > '9' {
 			continue
@@ -248,6 +225,11 @@ func parseStat(line []byte) (p process, ok bool) {
 			return p, false
 		}
 		*f.to = n
+	}
+	const starttime, sigcatch = 19, 31 // See proc_pid_stat(5).
+	if len(fields) > sigcatch {
+		p.started, _ = strconv.ParseUint(string(fields[starttime]), 10, 64)
+		p.handlers, _ = strconv.ParseUint(string(fields[sigcatch]), 10, 64)
 	}
 	return p, true
 }

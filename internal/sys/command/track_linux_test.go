@@ -1,0 +1,48 @@
+package command
+
+import (
+	"slices"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// As under su -, the work has its own session and environment. It runs for two looks of the keeper.
+func TestKeeperFindsSession(t *testing.T) {
+	t.Parallel()
+	r := startRun(t, nil, "env", "-i", mark(t), "setsid", "-fw", "sh", "-c", `sleep 1.2; (sleep 1000 & echo $!); echo $$; exec sleep 1000`)
+	orphan, leader := r.pid(), r.pid()
+	r.signal(unix.SIGKILL)
+	dies(t, orphan)
+	dies(t, leader)
+}
+
+func TestMembers(t *testing.T) {
+	const login, runner, self, early, late = 5, 10, 11, 100, 200
+	p := func(pid, parent, session int, started uint64) process {
+		return process{pid: pid, parent: parent, session: session, started: started}
+	}
+	keeper, su := p(self, runner, self, early), []process{p(20, 1, 20, early)}
+	for name, c := range map[string]struct {
+		known, all        []process
+		ending, strangers bool
+		want              []int
+	}{
+		"the runner lives":              {all: []process{keeper, p(12, runner, login, early), p(20, 12, 20, early), p(30, runner, 30, early)}, want: []int{12, 20, 30}},
+		"the runner has other children": {all: []process{keeper, p(12, runner, login, early), p(20, 12, 20, early), p(30, runner, 30, early)}, strangers: true, want: []int{12, 20}},
+		"the runner's number is reused": {all: []process{p(self, 1, self, early), p(30, runner, 30, late)}},
+		"the runner's session":          {known: []process{p(13, 1, login, early)}, all: []process{p(13, 1, login, early), p(6, 1, login, early)}, want: []int{13}},
+		"a new orphan in the session":   {known: su, all: []process{su[0], p(21, 1, 20, late), p(22, 21, 22, late), p(30, 1, 30, early)}, want: []int{20, 21, 22}},
+		"the number is reused":          {known: su, all: []process{p(20, 1, 20, late), p(21, 20, 20, late)}},
+		"reused by a daemon":            {known: su, all: []process{p(21, 1, 20, late)}},
+		"reused between two kills":      {known: su, ending: true, all: []process{p(20, 1, 20, late), p(21, 20, 20, late)}},
+		"a fork just before the kill":   {known: su, ending: true, all: []process{p(21, 1, 20, late)}, want: []int{21}},
+		"start times are unknown":       {known: []process{p(20, 1, 20, 0)}, all: []process{p(20, 1, 20, 0)}},
+	} {
+		seen := tracker{self: self, known: c.known, ending: c.ending}
+		got := pids(seen.members(job{Runner: runner, Session: login, OnlyChild: !c.strangers}, c.all, func(p process) bool { return p.pid == 12 }))
+		if slices.Sort(got); !slices.Equal(got, c.want) {
+			t.Errorf("%s: the members are %v, want %v", name, got, c.want)
+		}
+	}
+}
