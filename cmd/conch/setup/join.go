@@ -45,7 +45,7 @@ func Join(run Runner) *cobra.Command {
 		"via":             "members to ask if those in the invitation are gone, HOST or HOST:PORT, separated by commas",
 		"no-vote":         "never become a voter, for example on a laptop",
 	})
-	cmd.Flags().DurationVar(&s.wait, "wait", time.Minute, "how long to keep trying if the cluster does not answer; 0 means no limit")
+	cmd.Flags().DurationVar(&s.wait, "wait", time.Minute, "how long to keep trying if the cluster does not answer; 0 means no limit. The default grows with a long TTL")
 	cmd.Annotations = map[string]string{exit.Everyday: "invitation-file via name advertise site no-vote dir"}
 	return cmd
 }
@@ -64,7 +64,7 @@ func (s *setup) runJoin(cmd *cobra.Command, args []string) error {
 	if err := s.prepare(cmd); err != nil {
 		return err
 	}
-	s.request.Invitation = invitation
+	s.request.Invitation, s.patient = invitation, !cmd.Flags().Changed("wait")
 	defer s.releasePorts()
 	parsed, _ := invite.Parse(invitation) // takeInvitation has checked it.
 	if err := s.noteRemoval(cmd, parsed); err != nil {
@@ -96,8 +96,11 @@ const catchUpTime = 15 * time.Second
 
 // join runs the peer until it is a member.
 func (s *setup) join(ctx context.Context) error {
-	if s.wait > 0 {
-		var cancel context.CancelFunc
+	var cancel context.CancelFunc
+	if s.patient {
+		ctx, cancel = join.WithPatience(ctx, s.wait)
+		defer cancel()
+	} else if s.wait > 0 {
 		ctx, cancel = context.WithTimeoutCause(ctx, s.wait, fmt.Errorf("gave up after %s", s.wait))
 		defer cancel()
 	}

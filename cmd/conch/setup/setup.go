@@ -32,6 +32,7 @@ type setup struct {
 	founds  bool
 	noStart bool
 	wait    time.Duration
+	patient bool // --wait was not given, so a long TTL extends it.
 
 	out      *show.Lines
 	service  *systemService // nil if the peer runs in the foreground

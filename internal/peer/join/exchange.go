@@ -42,6 +42,8 @@ type request struct {
 	Vouched []relocation `json:"vouched,omitempty"` // by an operator
 
 	Join *application `json:"join,omitempty"`
+
+	patience time.Duration // for a request to join, if admitTime is too short
 }
 
 // application describes a machine that asks to join.
@@ -62,6 +64,9 @@ type reply struct {
 	Version uint64 `json:"version,omitempty"`
 	LacksCA bool   `json:"lacks_ca,omitempty"`
 	Listed  bool   `json:"listed,omitempty"` // The caller is a member in that version.
+
+	// TTL tells a machine how long it may have to wait for its admission. Older members send none.
+	TTL time.Duration `json:"ttl,omitempty"`
 
 	// It tells these only to members.
 	Settings      Settings             `json:"settings,omitzero"`
@@ -114,7 +119,7 @@ func hasKey(key algo.Key) verifier {
 func (h Host) exchange(ctx context.Context, addr string, as *tls.Certificate, verify verifier, q request) (r reply, err error) {
 	limit := askTime
 	if q.Join != nil {
-		limit = admitTime
+		limit = max(admitTime, q.patience)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

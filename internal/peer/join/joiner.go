@@ -235,7 +235,7 @@ func (j *joiner) joinAt(ctx context.Context, g greeting) error {
 			return err
 		}
 	}
-	err := j.apply(ctx, g.addr, proof)
+	err := j.apply(ctx, g, proof)
 	if err != nil && !isRefusal(err) {
 		return err
 	}
@@ -262,14 +262,15 @@ func (j *joiner) admittedIn(r reply) bool {
 }
 
 // apply sends the request to join. It returns nil if the machine is admitted.
-func (j *joiner) apply(ctx context.Context, addr string, proof *tls.Certificate) error {
-	r, err := j.exchange(ctx, addr, proof, issuedBy(j.invitation.CA), request{Join: &application{
+func (j *joiner) apply(ctx context.Context, g greeting, proof *tls.Certificate) error {
+	defer j.allowFor(ctx, g)()
+	r, err := j.exchange(ctx, g.addr, proof, issuedBy(j.invitation.CA), request{patience: g.admissionTime(), Join: &application{
 		Name: algo.PeerName(j.keys.Name), Addr: j.keys.Addr, ClientAddr: j.keys.ClientAddr, Key: j.keys.Key.fingerprint(), NoVote: j.NoVote,
 		Reserves: true,
 	}})
 	if r.Refusal == nil {
 		if j.uncertain = true; r.Later != "" {
-			err = fmt.Errorf("%s: %s", addr, r.Later)
+			err = fmt.Errorf("%s: %s", g.addr, r.Later)
 		}
 		return err
 	}

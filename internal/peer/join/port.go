@@ -103,7 +103,7 @@ func (m *Member) answer(s *stranger, caller *x509.Certificate, q request) reply 
 func (m *Member) describe(caller *x509.Certificate, q request) reply {
 	c, k := m.Configuration(), m.ownKeys()
 	ca, hasCA := k.authority(c.CA)
-	r := reply{Cluster: c.Cluster, Version: c.Version, LacksCA: !hasCA}
+	r := reply{Cluster: c.Cluster, Version: c.Version, LacksCA: !hasCA, TTL: time.Duration(max(c.TTL, c.Before))}
 	id, err := certs.Of(caller)
 	r.Listed = err == nil && id.Kind == certs.Peer && c.Pins(algo.MemberKey, id.Name, certs.Fingerprint(caller.PublicKey))
 	if !r.Listed {

@@ -61,14 +61,17 @@ func (c *Cluster) AmendAdmitting(ctx context.Context, by audit.Author, edit func
 // settle waits until the voters of a cluster that pins keys are ready for the next version.
 func (c *Cluster) settle(ctx context.Context) (s *Survey, err error) {
 	s = c.Survey()
-	limit := s.patience(0)
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, errLate)
+	version, limit := s.Version, s.patience(0)
+	limited, cancel := context.WithTimeoutCause(ctx, limit, errLate)
 	defer cancel()
 	var refused error
-	err = c.await(ctx, func(now *Survey) bool {
+	err = c.await(limited, func(now *Survey) bool {
 		s, refused = now, cmp.Or(now.needsPins(), now.changeable())
 		return refused != nil || s.unsettled(Step{}) == ""
 	})
+	if errors.Is(err, errLate) && s.Version != version { // Another change came first, and takes a TTL of its own.
+		return c.settle(ctx)
+	}
 	if errors.Is(err, errLate) {
 		err = refuse("it has waited %s for %s", limit, s.unsettled(Step{}))
 	}

@@ -1,0 +1,50 @@
+package join
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/conchlock/conch/algo/membership"
+)
+
+// slowAdmission is how long a request to join may take before the user hears why.
+const slowAdmission = 10 * time.Second
+
+// admissionTime returns how long the cluster that has sent the reply may take to admit a machine.
+// Each version takes a TTL, and a few others may come first, such as votes for earlier machines.
+func (r reply) admissionTime() time.Duration {
+	return 5 * min(max(r.TTL, 0), time.Duration(membership.MaxTTL))
+}
+
+type patienceKey struct{}
+
+// WithPatience is context.WithTimeout for joining a cluster whose TTL is not known yet. If a member
+// answers, and its cluster may need more time to admit a machine, the context lasts that long.
+func WithPatience(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	needed := new(atomic.Int64)
+	ctx, cancel := context.WithCancelCause(context.WithValue(parent, patienceKey{}, needed))
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		sleep(ctx, timeout)
+		total := max(timeout, time.Duration(needed.Load()))
+		sleep(ctx, total-timeout)
+		cancel(fmt.Errorf("gave up after %s", total))
+	}()
+	return ctx, func() { cancel(nil); <-done }
+}
+
+// allowFor prepares for a request to the member that has sent the greeting. It extends a context from
+// WithPatience, and explains a long wait unless stop is called first.
+func (j *joiner) allowFor(ctx context.Context, g greeting) (stop func() bool) {
+	if needed, ok := ctx.Value(patienceKey{}).(*atomic.Int64); ok {
+		needed.Store(int64(g.admissionTime()))
+	}
+	return time.AfterFunc(slowAdmission, func() {
+		if g.TTL > slowAdmission {
+			j.Logger.Warn("waiting to be admitted: the cluster can change its members only once per TTL", "ttl", g.TTL)
+		}
+	}).Stop
+}
