@@ -100,7 +100,8 @@ type Config struct {
 	TLS conch.TLS
 	// TTL is how long the peer keeps this program's holds and requests without hearing
 	// from it. If the program is paused, others wait this long or for the TTL of the peers,
-	// whichever is shorter. The default is 15 s, the minimum 1 s, the maximum 1 h. The client
+	// whichever is shorter. The minimum is 1 s, and the maximum 1 h. The default is twice the TTL
+	// that the peers have when the session opens, but at least MinTTL. The client
 	// contacts the peer at least three times per TTL.
 	//
 	// A hold that can move keeps others waiting for up to 1.5 times the TTL of the peers. So
@@ -110,6 +111,9 @@ type Config struct {
 	// A hold also ends if the peer itself cannot renew its lease, even if the session
 	// goes on. If this program dies, others may wait less; see Alone.
 	TTL time.Duration
+	// MinTTL is the lower limit for the default of TTL, from 1 s to 1 h. Zero means 15 s. It has no
+	// effect if TTL is set.
+	MinTTL time.Duration
 	// Label describes this program to people who ask who holds a lock. conch.WithLabel
 	// sets the label of a single hold. It has at most conch.MaxLabel bytes. The default names
 	// the user, host, process and program, as in "deploy@web1 (process 4711, worker)".

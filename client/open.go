@@ -102,8 +102,8 @@ func (c *Client) open(ctx context.Context, l *link, number int) (*session, failo
 	if !local.IsTCP(l.addr) { // A peer can only watch a process that has connected to its socket.
 		r.Process = local.Process()
 	}
-	if c.cfg.TTL != 0 {
-		r.Ttl = durationpb.New(c.cfg.TTL)
+	if ttl := cmp.Or(c.cfg.TTL, c.cfg.MinTTL); ttl != 0 {
+		r.Ttl, r.Lengthen = durationpb.New(ttl), c.cfg.TTL == 0
 	}
 	answer, err := l.calls.Open(ctx, r)
 	if err != nil {

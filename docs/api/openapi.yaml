@@ -1490,7 +1490,7 @@ components:
       type: object
       properties:
         ttl:
-          description: "How long the session lasts after a sign of life, 1 s to 1 h; 15 s if absent."
+          description: "How long the session lasts after a sign of life, 1 s to 1 h. Leaving it out is the same as\n15 s with lengthen."
           type: string
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
@@ -1509,6 +1509,9 @@ components:
           type: boolean
         moves:
           description: "The program can move its holds. A peer that is stopping then does not end a hold without\na ticket, but waits for the program to call Ticket."
+          type: boolean
+        lengthen:
+          description: "If twice the TTL of the peers is longer than ttl, the session gets that, up to 1 h. Older peers\nnever lengthen a session."
           type: boolean
     OpenResponse:
       type: object

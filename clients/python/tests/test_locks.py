@@ -37,6 +37,12 @@ def test_a_wait_that_is_over_leaves_no_request(cluster, one, other, name, wait):
         cluster.await_waiters(name, 0)
 
 
+def test_the_default_ttl_follows_the_cluster(new_cluster, connect):
+    cluster = new_cluster("a", "--ttl", "2m")
+    with connect(cluster.addr["a"]).lock("x") as hold:
+        assert hold.left() > 60
+
+
 def test_a_hold_outlasts_its_first_lease(cluster, connect, name):
     with connect(cluster.addr["a"], ttl=3).lock(name) as hold:
         first = hold.end_ns

@@ -88,6 +88,9 @@ func (l *locks) Open(ctx context.Context, r *conchv1.OpenRequest) (*conchv1.Open
 	if ttl < ttlMin || ttl > ttlMax {
 		return nil, invalid("ttl %s: use %s to %s", ttl, ttlMin, ttlMax)
 	}
+	if r.GetTtl() == nil || r.GetLengthen() { // A shorter session would cut the leases short.
+		ttl = min(max(ttl, 2*time.Duration(l.peer.Node.TTL())), ttlMax)
+	}
 	label := printable(r.GetLabel())
 	if err := checkText("label", label); err != nil {
 		return nil, err

@@ -190,7 +190,8 @@ func (x *Share) GetOf() uint32 {
 
 type OpenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How long the session lasts after a sign of life, 1 s to 1 h; 15 s if absent.
+	// How long the session lasts after a sign of life, 1 s to 1 h. Leaving it out is the same as
+	// 15 s with lengthen.
 	Ttl   *durationpb.Duration `protobuf:"bytes,1,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	Label string               `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"` // who this is, for people: at most 200 bytes
 	// The process whose session this is. If it has ended, nobody has to wait for the TTL:
@@ -211,7 +212,10 @@ type OpenRequest struct {
 	Punctual bool `protobuf:"varint,5,opt,name=punctual,proto3" json:"punctual,omitempty"`
 	// The program can move its holds. A peer that is stopping then does not end a hold without
 	// a ticket, but waits for the program to call Ticket.
-	Moves         bool `protobuf:"varint,6,opt,name=moves,proto3" json:"moves,omitempty"`
+	Moves bool `protobuf:"varint,6,opt,name=moves,proto3" json:"moves,omitempty"`
+	// If twice the TTL of the peers is longer than ttl, the session gets that, up to 1 h. Older peers
+	// never lengthen a session.
+	Lengthen      bool `protobuf:"varint,7,opt,name=lengthen,proto3" json:"lengthen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -284,6 +288,13 @@ func (x *OpenRequest) GetPunctual() bool {
 func (x *OpenRequest) GetMoves() bool {
 	if x != nil {
 		return x.Moves
+	}
+	return false
+}
+
+func (x *OpenRequest) GetLengthen() bool {
+	if x != nil {
+		return x.Lengthen
 	}
 	return false
 }
@@ -2963,14 +2974,15 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x14conch/v1/locks.proto\x12\bconch.v1\x1a\x13conch/v1/memo.proto\x1a\x14conch/v1/peers.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"+\n" +
 	"\x05Share\x12\x12\n" +
 	"\x04take\x18\x01 \x01(\rR\x04take\x12\x0e\n" +
-	"\x02of\x18\x02 \x01(\rR\x02of\"\xb2\x01\n" +
+	"\x02of\x18\x02 \x01(\rR\x02of\"\xce\x01\n" +
 	"\vOpenRequest\x12+\n" +
 	"\x03ttl\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x18\n" +
 	"\aprocess\x18\x03 \x01(\tR\aprocess\x12\x14\n" +
 	"\x05alone\x18\x04 \x01(\bR\x05alone\x12\x1a\n" +
 	"\bpunctual\x18\x05 \x01(\bR\bpunctual\x12\x14\n" +
-	"\x05moves\x18\x06 \x01(\bR\x05moves\"\xcb\x01\n" +
+	"\x05moves\x18\x06 \x01(\bR\x05moves\x12\x1a\n" +
+	"\blengthen\x18\a \x01(\bR\blengthen\"\xcb\x01\n" +
 	"\fOpenResponse\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12+\n" +
 	"\x03ttl\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\"\n" +

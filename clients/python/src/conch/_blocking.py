@@ -35,8 +35,9 @@ class Conch(BaseConch):
         addr: unix:PATH or HOST:PORT. Several addresses of one cluster are given as a list, or
             with commas between them. The default is that of `default_addr`.
         ttl: The seconds for which the peer keeps this program's holds and requests without
-            hearing from it: 1 to 3600, and 15 by default. If it is set below the TTL of the
-            peers, holds move only when their peer is stopped in good order, or with eager.
+            hearing from it: 1 to 3600. The default is twice the TTL of the peers, and at least 15.
+            If it is set below the TTL of the peers, holds move only when their peer is stopped in
+            good order, or with eager.
         label: Describes this program to people who ask who holds a lock. The default stands for
             the user, host, process and script, as in "deploy@web1 (process 4711, job.py)".
         tls: The certificate for HOST:PORT. For another machine, the default is in the

@@ -296,7 +296,7 @@ class Client:
         opened = await link.call(
             "Locks/Open",
             None,
-            ttl=format_duration(DEFAULT_TTL if settings.ttl is None else settings.ttl),
+            ttl=None if settings.ttl is None else format_duration(settings.ttl),
             label=self._label,
             process=process(),
             alone=settings.alone,
