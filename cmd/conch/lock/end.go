@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/command"
+	"github.com/conchlock/conch/view"
 )
 
 // notAcquired says why the command was not run.
@@ -36,10 +37,13 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	case errors.Is(err, conch.ErrNoJob):
 		return exit.With(exit.NotAcquired, fmt.Errorf("%w; conch jobs lists the names of the jobs", text))
 	case errors.Is(err, conch.ErrNotAcquired) && errors.Is(err, conch.ErrNoRecord): // Nobody else runs it.
-	case errors.Is(err, conch.ErrNotAcquired) && o.codeNotAcquired == exit.OK && !errors.Is(err, conch.ErrCannotTell):
+	case errors.Is(err, conch.ErrTaken) && o.codeNotAcquired == exit.OK:
 		return exit.With(exit.OK, nil) // The user expects that another one has it.
 	case errors.Is(err, conch.ErrNotAcquired):
-		way := o.inTheWay(ctx, name)
+		way, busy := o.inTheWay(ctx, name)
+		if busy && o.codeNotAcquired == exit.OK && !errors.Is(err, conch.ErrCannotTell) {
+			return exit.With(exit.OK, nil)
+		}
 		if errors.Is(err, conch.ErrTaken) && way != "" {
 			text = fmt.Errorf("lock %q: %w", name, conch.ErrNotAcquired)
 		} else if ok && len(failed.WaitsFor) > 0 && way != "" {
@@ -64,32 +68,40 @@ const wayTime = time.Second
 
 // inTheWay says, as the end of a sentence, who has the lock, if the peer on this machine
 // knows. (A peer of its own has said in its error for whom it waits.)
-func (o *lockOptions) inTheWay(ctx context.Context, name string) string {
+// Busy is false unless a holder is known to be the only obstacle.
+func (o *lockOptions) inTheWay(ctx context.Context, name string) (way string, busy bool) {
+	ctx, cancel := context.WithTimeout(ctx, wayTime)
+	defer cancel()
+	if o.ownPeer != nil {
+		v, err := o.ownPeer.Look(ctx, name)
+		return "", err == nil && isBusy(v.Lock(name))
+	}
 	if o.peer.Name != "" && o.local.Addr == "" {
-		return ""
+		return "", false
 	}
 	c, err := o.local.Dial()
 	if err != nil {
-		return ""
+		return "", false
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, wayTime)
-	defer cancel()
 	v, err := c.Look(ctx, name)
 	if err != nil {
-		return ""
+		return "", false
 	}
 	l := v.Lock(name)
 	if heldAround(&l).keepsOut(o.share.of(l.Name)) {
-		return "; " + errItself.Error()
+		return "; " + errItself.Error(), isBusy(l)
 	}
 	if l.Holder == nil && v.Blocked == "" { // A released peer tells of a lost majority only in its health.
 		if h, err := c.Health(ctx); err == nil && !h.Ready && !h.Majority {
-			return "; " + h.Reason
+			return "; " + h.Reason, false
 		}
 	}
-	return "; " + l.Explain(v.At)
+	return "; " + l.Explain(v.At), isBusy(l)
 }
+
+// isBusy reports whether a lock has a holder that answers, in a cluster that works.
+func isBusy(l view.Lock) bool { return l.Holder != nil && !l.Holder.Silent && l.Blocked == "" }
 
 // end turns what became of the command into the exit code.
 func (o *lockOptions) end(hold *held, r command.Result, unlocked error) error {

@@ -35,12 +35,13 @@ const (
 	heldEnv = "CONCH_HELD"
 )
 
-// lockTTL is the session's TTL of conch lock: so long others wait if it is killed.
+// lockTTL is the shortest TTL that a session gets without --ttl.
 const lockTTL = 10 * time.Second
 
 // lockOptions are the flags of conch lock, conch hold and conch lead.
 type lockOptions struct {
 	peer            settings.Flags // to take part itself
+	ownPeer         *conch.Peer    // nil unless the peer runs in this process
 	local           settings.Client
 	wait            time.Duration
 	began           time.Time // --wait counts from then.
@@ -95,7 +96,7 @@ func (o *lockOptions) addHolder(cmd *cobra.Command) {
 	f.SetNormalizeFunc(flockNames)
 	f.StringVar(&o.label, "label", "", "describe this holder to others (default: user, host and program)")
 	o.peer.AddCluster(cmd)
-	f.Lookup("ttl").Usage = fmt.Sprintf("session timeout, in case this process is killed or paused (default: %s; with --name, %s)", lockTTL, conch.DefaultTTL)
+	f.Lookup("ttl").Usage = fmt.Sprintf("session timeout, in case this process is killed or paused (default: twice the cluster's TTL, at least %s; with --name, %s)", lockTTL, conch.DefaultTTL)
 	o.local.Add(cmd)
 	o.teller = teller{cmd}
 	exit.AddEvents(cmd, "print events on stderr, one JSON object per line")
@@ -225,7 +226,7 @@ func (o *lockOptions) open(cmd *cobra.Command, name string) (conch.Locks, error)
 	if o.peer.Name != "" {
 		return o.takePart(ctx, cmd, name)
 	}
-	c, err := o.dial(ctx, cmd, cmp.Or(o.peer.TTL, lockTTL))
+	c, err := o.dial(ctx, cmd, o.peer.TTL)
 	if err != nil {
 		return nil, err
 	}
@@ -256,7 +257,7 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 		if err != nil {
 			return nil, err
 		}
-		cfg.TTL, cfg.Label = ttl, o.label
+		cfg.TTL, cfg.MinTTL, cfg.Label = ttl, lockTTL, o.label
 		cfg.Eager = o.peer.TTL == 0 || o.peer.Name != "" // It would override a short --ttl.
 		c, err := exit.Within(ctx, func(ctx context.Context) (*client.Client, error) { return client.Dial(ctx, cfg) })
 		if err == nil {

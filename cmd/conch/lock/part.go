@@ -51,6 +51,7 @@ func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name str
 		} else if err != nil {
 			return nil, exit.With(exit.NoPeer, s.Explain(err))
 		}
+		o.ownPeer = p
 		return p, nil
 	}
 	for said := false; ; said = true {
