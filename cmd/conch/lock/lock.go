@@ -96,7 +96,7 @@ func (o *lockOptions) addHolder(cmd *cobra.Command) {
 	f.SetNormalizeFunc(flockNames)
 	f.StringVar(&o.label, "label", "", "describe this holder to others (default: user, host and program)")
 	o.peer.AddCluster(cmd)
-	f.Lookup("ttl").Usage = fmt.Sprintf("session timeout, in case this process is killed or paused (default: twice the cluster's TTL, at least %s; with --name, %s)", lockTTL, conch.DefaultTTL)
+	f.Lookup("ttl").Usage = fmt.Sprintf("session timeout, in case this process is killed or paused (default: %s; with --name, %s). Without --name, the default is at least twice the cluster's TTL", lockTTL, conch.DefaultTTL)
 	o.local.Add(cmd)
 	o.teller = teller{cmd}
 	exit.AddEvents(cmd, "print events on stderr, one JSON object per line")
