@@ -21,7 +21,8 @@ func UI() *cobra.Command {
 		ValidArgsFunction: settings.CompleteLocks,
 		Short:             "Open a page that shows the running cluster",
 		Long: "Serve a page on the loopback interface, and open it in the browser. It shows the health of\n" +
-			"the cluster, its jobs, leaders, locks and peers, and the queue of LOCK. It changes nothing.\n" +
+			"the cluster, its jobs, leaders, locks and peers, and the runs or the queue of LOCK. It changes\n" +
+			"nothing. From another machine, reach it with ssh -L, at any local port.\n\n" +
 			"The command asks the peer on this machine, which asks the others about locks. With --also,\n" +
 			"the page also shows which peers these other peers cannot reach. The exit code is 69 if the\n" +
 			"peer on this machine does not answer at the start.",

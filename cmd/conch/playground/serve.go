@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/server/page"
 	"github.com/conchlock/conch/internal/server/page/live"
+	"github.com/conchlock/conch/view"
 )
 
 // Serving is how a command shows the page.
@@ -30,12 +31,19 @@ func (s *Serving) Add(cmd *cobra.Command) {
 	cmd.Flags().Bool("json", false, "print the address as JSON, with the key url")
 }
 
-// ShowPeers shows the cluster as these peers see it, and of it a lock, if one is named, until
-// the command is interrupted.
+// ShowPeers shows the cluster as these peers see it, until the command is interrupted. The page opens
+// with the lock that is named, or with its runs if the lock has a job.
 func (s *Serving) ShowPeers(cmd *cobra.Command, lock string, peers ...live.Source) error {
 	api := http.NewServeMux()
 	api.Handle("GET /api/live", live.Handler(peers...))
-	return s.serve(cmd, page.Config{Live: true}, "live/"+lock, api)
+	kind := "live/"
+	if lock != "" {
+		ask := func(ctx context.Context) (view.History, error) { return peers[0].History(ctx, lock) }
+		if history, err := exit.Within(cmd.Context(), ask); err == nil && history.Job != nil {
+			kind = "job/"
+		}
+	}
+	return s.serve(cmd, page.Config{Live: true}, kind+lock, api)
 }
 
 // serve serves the page and what is behind it until the command is interrupted.

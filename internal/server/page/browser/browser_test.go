@@ -39,7 +39,7 @@ func run(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	conch = filepath.Join(dir, "conch")
-	build := exec.Command("go", "build", "-o", conch, "./cmd/conch")
+	build := exec.Command("go", "build", "-o", dir, "./cmd/conch", "./internal/server/page/testdata/past")
 	build.Dir = "../../../.."
 	if out, err := build.CombinedOutput(); err != nil {
 		panic(string(out))
@@ -49,7 +49,7 @@ func run(m *testing.M) int {
 		chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun,
 		chromedp.WSURLReadTimeout(patience),
 	}
-	for _, flag := range []string{"disable-quic", "disable-background-networking", "disable-component-update", "disable-sync"} {
+	for _, flag := range []string{"disable-quic", "disable-background-networking", "disable-component-update", "disable-sync", "hide-scrollbars"} {
 		options = append(options, chromedp.Flag(flag, true))
 	}
 	if os.Getuid() == 0 {
@@ -135,7 +135,7 @@ func open(t *testing.T, address string, before ...chromedp.Action[chromedp.Void]
 	p := &tab{T: t, ctx: ctx}
 	p.do(before...)
 	p.do(chromedp.Navigate(address))
-	p.wait(`document.querySelectorAll("#stage .peer").length > 1 || document.querySelector(".live:not(.demo) #members tbody tr")`)
+	p.wait(`document.querySelectorAll("#stage .peer").length > 1 || document.querySelector(".live:not(.demo) #health .chip")`)
 	return p
 }
 

@@ -44,7 +44,7 @@ func TestCluster(t *testing.T) {
 	p.click(`[data-peer=b]`)
 	p.click(`[data-step=sb]`)
 	p.wait(phase("b", "running"))
-	p.click(`[data-lock=demo]`)
+	p.follow("live/demo") // Its row comes and goes, so a click could miss it.
 	p.wait(`document.querySelector("#stage .inside") && document.querySelector("#stage .waiting")`)
 	p.do(chromedp.EmulateViewport(390, 844), like("dark"))
 	p.picture("cluster-390-dark.png")

@@ -89,7 +89,7 @@ func (p *tab) says(selector, text string) {
 // lists waits until a table has the rows of these locks, in this order.
 func (o *operated) lists(table string, locks ...string) {
 	o.Helper()
-	o.wait(fmt.Sprintf(`[...document.querySelectorAll("#%s [data-lock]")].map(b => b.dataset.lock).join(" ") == %q`, table, strings.Join(locks, " ")))
+	o.wait(fmt.Sprintf(`[...document.querySelectorAll("#%s tbody th")].map(th => th.textContent).join(" ") == %q`, table, strings.Join(locks, " ")))
 }
 
 // narrow demands that nothing sticks out on a phone.
@@ -121,17 +121,19 @@ func TestOverview(t *testing.T) {
 	o.hold("c", "lock", "pool", "the third", "--slots", "2")
 	o.says("#locks", "1 waiter")
 	o.says("#lock ol", "the third at c")
-	o.lists("jobs", "sweep", "invoices", "backup")
+	o.lists("jobs", "invoices", "sweep", "backup")
 	o.lists("leaders", "scheduler")
 	o.lists("locks", "migration", "pool")
 	o.says("#leaders", "1 candidate")
 	o.says("#jobs", "exit code 3")
-	o.says("#jobs", " missed, the last ")
-	o.says("#jobs", "every day in UTC; next in ")
-	o.says("#health", "1 job is overdue.\n1 job has failed.")
-	o.says("#jobs", "To run it again: conch lock invoices --rerun -- COMMAND")
+	o.follow("job/sweep")
+	o.says("#job dl", " runs, the last ")
+	o.follow("live/pool")
+	o.says("#jobs", "every day in UTC\tin ")
+	o.says("#health h2", "1 job has failed and 1 is overdue.")
+	o.says("#jobs code", "conch lock invoices --rerun -- COMMAND")
 	o.background("jobs", "pause", "backup", "--addr", "unix:"+filepath.Join(o.dir, "b"), "--by", "the operator", "--reason", "<b id=markup>disk swap")
-	o.says("#jobs", "backup is paused by the operator since ")
+	o.says("#jobs", "Paused by the operator since ")
 	o.wait(`!document.querySelector("#markup")`)
 	o.picture("overview.png")
 
@@ -143,11 +145,24 @@ func TestOverview(t *testing.T) {
 	if err := o.c.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	o.says("#health", "3 voters (2 can vote), not encrypted, survives no failure.\nVoter c is down")
+	o.says("#health", "3 voters (2 can vote), not encrypted, survives no failure.")
+	o.says("#health", "Voter c is down")
 	o.narrow("overview-390-dark.png")
 	o.do(chromedp.SendKeys(chromedp.CSS("#filter"), "Failed cron"))
 	o.lists("jobs", "invoices")
 	o.says("#locks", "None matches the filter.")
+}
+
+func TestReservation(t *testing.T) {
+	t.Parallel()
+	o := withPast(t, 8)
+	o.shell("conch acquire deploy --for 30m --owner build-17 --label '<b id=markup>release 17'")
+	o.wait(`/reserved\s*<b id=markup>release 17\s+29m left/.test(document.querySelector("#locks").innerText)`)
+	o.wait(`document.querySelectorAll(".holders li").length == 1`)
+	o.hold("web2", "lock", "deploy", "the migration", "--owner", "build-17")
+	o.says("#locks", "the migration at web2")
+	o.says("#locks", "release 17")
+	o.picture("reservation.png")
 }
 
 // Peers with long names are listed with role, health and address. A peer that hears nothing from
@@ -175,6 +190,7 @@ func TestPeersFail(t *testing.T) {
 	if err := o.c.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
+	o.wait(`document.title.startsWith("Voter c")`)
 	row("c", `down\s*for .*refused`)
 	o.says("#members tbody tr", "c"+suffix) // Trouble comes first.
 	pictures("dead-voter")

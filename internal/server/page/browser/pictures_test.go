@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var rewrite = flag.Bool("rewrite", false, "take the picture in docs/study.md anew")
+var rewrite = flag.Bool("rewrite", false, "take the pictures of the manual anew")
 
 // keepsPictures reports whether go test was given -artifacts.
 func keepsPictures() bool { return flag.Lookup("test.artifacts").Value.String() == "true" }
@@ -25,14 +25,32 @@ func TestDocs(t *testing.T) {
 		t.Skip("run it with -rewrite")
 	}
 	p := open(t, serve(t, "play", "--no-browser", "relay/5/3/rbdbadbddbcradacdbedebdaddabdaedcbddblbrcdcbdbcredcededlcdcddecdabdebrdddadde"), chromedp.EmulateViewport(1280, 900), like("light"))
-	height := value[float64](p, `document.querySelector(".time").getBoundingClientRect().bottom + 14`)
+	p.illustrate("play/playground.png", ".time", 14)
+}
+
+// TestDocsOfJobs takes the pictures in README.md and docs/operations.md.
+func TestDocsOfJobs(t *testing.T) {
+	if !*rewrite {
+		t.Skip("run it with -rewrite")
+	}
+	o := withPast(t, 8)
+	o.illustrate("ui/overview.png", "#jobs", 11)
+	o.follow("job/nightly-report")
+	o.says("#runs", "no success")
+	o.illustrate("ui/runs.png", "#runs tbody tr:nth-child(6)", 0)
+}
+
+// illustrate writes a picture for the manual, which ends at some pixels below an element.
+func (p *tab) illustrate(file, last string, margin float64) {
+	p.Helper()
+	height := margin + value[float64](p, fmt.Sprintf(`document.querySelector(%q).getBoundingClientRect().bottom`, last))
 	p.do(chromedp.EmulateViewport(1280, int64(height)))
 	picture, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
 	if err != nil {
-		t.Fatal(err)
+		p.Fatal(err)
 	}
-	if err := os.WriteFile("../../../../docs/play/playground.png", picture, 0o644); err != nil {
-		t.Fatal(err)
+	if err := os.WriteFile("../../../../docs/"+file, picture, 0o644); err != nil {
+		p.Fatal(err)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -20,21 +19,23 @@ type Source interface {
 	Watch(ctx context.Context, lock string, tell func(view.View) error) error
 	WatchPeers(ctx context.Context, tell func(conch.Status) error) error
 	Jobs(ctx context.Context, prefix string) (view.Jobs, error)
+	History(ctx context.Context, lock string) (view.History, error)
 }
 
 // News is a line of the stream: what one of the sources has just said. One of its fields is
-// set beside Source and Why.
+// set beside Source, Why and Digests.
 type News struct {
-	Source int        `json:"source"` // its number
-	View   *view.View `json:"view,omitempty"`
-	Peer   *Peer      `json:"peer,omitempty"`
-	Jobs   *view.Jobs `json:"jobs,omitempty"`
-	Gone   string     `json:"gone,omitempty"` // why it does not answer
+	Source  int           `json:"source"` // its number
+	View    *view.View    `json:"view,omitempty"`
+	Peer    *Peer         `json:"peer,omitempty"`
+	Jobs    *view.Jobs    `json:"jobs,omitempty"`
+	History *view.History `json:"history,omitempty"`
+	Gone    string        `json:"gone,omitempty"` // why it does not answer
 	// Why has the result of view.Lock.Explain for each lock of the latest view. It comes with
 	// the view, and again by itself when the passing time has changed it.
 	Why map[string]string `json:"why,omitempty"`
-	// Advice comes with Jobs. It says, by the name of a job, what has happened and what to do.
-	Advice map[string][]string `json:"advice,omitempty"`
+	// Digests comes with Jobs and History, and has an entry for the name of each job.
+	Digests map[string]Digest `json:"digests,omitempty"`
 }
 
 const (
@@ -44,6 +45,7 @@ const (
 )
 
 // Handler answers with a stream of News, as server-sent events. It ends with the request.
+// The query parameter job adds the history of that job.
 func Handler(sources ...Source) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancel(r.Context())
@@ -70,7 +72,10 @@ func Handler(sources ...Source) http.Handler {
 					return s.WatchPeers(ctx, func(s conch.Status) error { return tell(News{Source: i, Peer: peerOf(s)}) })
 				})
 			})
-			asking.Go(func() { pollJobs(ctx, i, s, tell) })
+			asking.Go(func() { poll(ctx, i, tell, jobsOf(s)) })
+			if job := r.URL.Query().Get("job"); job != "" {
+				asking.Go(func() { poll(ctx, i, tell, historyOf(s, job)) })
+			}
 		}
 		w.Header().Set("Content-Type", "text/event-stream")
 		w.Header().Set("Cache-Control", "no-store")
@@ -145,47 +150,6 @@ func again(ctx context.Context, i int, tell func(News) error, ask func() error) 
 	}
 }
 
-// advise returns what conch jobs says about the jobs that need attention.
-func advise(list *view.Jobs) map[string][]string {
-	advice, now := make(map[string][]string), list.At.Local()
-	for i := range list.Jobs {
-		j := &list.Jobs[i]
-		lines := j.Warnings(now)
-		if text := j.Explain(now); text != "" {
-			lines = slices.Insert(lines, 0, text)
-		}
-		if len(lines) > 0 {
-			advice[j.Name] = lines
-		}
-	}
-	return advice
-}
-
-// pollJobs tells the jobs until the context ends: the more there are, the less often. A source
-// that cannot list them, such as an older peer, may still tell of locks.
-func pollJobs(ctx context.Context, i int, s Source, tell func(News) error) {
-	for {
-		began := time.Now()
-		within, cancel := context.WithTimeout(ctx, patience)
-		jobs, err := s.Jobs(within, "")
-		cancel()
-		rest := jobsRest
-		if err != nil {
-			jobs = view.Jobs{Incomplete: err.Error()}
-		} else {
-			rest = max(rest, 10*time.Since(began))
-		}
-		if tell(News{Source: i, Jobs: &jobs, Advice: advise(&jobs)}) != nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(rest):
-		}
-	}
-}
-
 // write sends an event. It is false if nobody reads it.
 func write(w http.ResponseWriter, to *http.ResponseController, n News) bool {
 	text, err := json.Marshal(n)
@@ -194,6 +158,9 @@ func write(w http.ResponseWriter, to *http.ResponseController, n News) bool {
 		why := "the answer of the peer cannot be shown: " + err.Error()
 		if n.Jobs != nil {
 			return write(w, to, News{Source: n.Source, Jobs: &view.Jobs{Incomplete: why}})
+		}
+		if n.History != nil {
+			return write(w, to, News{Source: n.Source, History: &view.History{Incomplete: why}})
 		}
 		return write(w, to, News{Source: n.Source, Gone: why})
 	}

@@ -48,17 +48,22 @@ func (f *flaky) Jobs(context.Context, string) (view.Jobs, error) {
 	return view.Jobs{}, errors.New("too old for that")
 }
 
+func (f *flaky) History(_ context.Context, job string) (view.History, error) {
+	return view.History{}, errors.New("too old for the runs of " + job)
+}
+
 // A peer that does not answer is said to be gone, and asked again. Nothing is left behind when
 // the browser goes.
 func TestHandler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, leave := context.WithCancel(t.Context())
 		w := httptest.NewRecorder()
-		Handler(&flaky{seen: func() { synctest.Wait(); leave() }}).ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/api/live", nil))
+		Handler(&flaky{seen: func() { synctest.Wait(); leave() }}).ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/api/live?job=a%2Fb", nil))
 		for _, want := range []string{
 			`data: {"source":0,"gone":"connection refused"}`,
 			`"peer":{"name":"a","voter":false,"algorithm":"","links":[{"name":"b","voter":false,"up":false,"reason":"no contact yet","addr":"b:7400"}],"addr":"","health":{`,
 			`"incomplete":"too old for that"`,
+			`"incomplete":"too old for the runs of a/b"`,
 			`"locks":[{"name":"\u003cb\u003e"`,
 		} {
 			if !strings.Contains(w.Body.String(), want) {

@@ -10,6 +10,14 @@ export interface Holder {
   leads?: boolean;
   ended?: string;
   silent?: boolean;
+  reservation?: Reservation; // The holder is a step under it or, with the same token, the reservation itself.
+}
+
+export interface Reservation {
+  token: number;
+  label?: string;
+  until: string;
+  ended?: string;
 }
 
 export interface Waiter {
@@ -57,16 +65,52 @@ export interface Job {
   due?: string;
   overdue: boolean;
   cron?: boolean;
-  next?: string;
   missed?: number;
   last_missed?: string;
   state: JobState;
   pause?: { overlong?: boolean };
   attempts?: number;
   attempts_used?: number;
+  unknown?: Run;
+  exhausted_keys?: number;
 }
 
-export type JobState = "hung" | "failed" | "overdue" | "paused" | "running" | "ok";
+export interface Step {
+  to: string;
+  command: string;
+}
+
+export interface Digest {
+  what?: string;
+  steps?: Step[] | null;
+  warnings?: string[];
+  pause?: string;
+  next?: string;
+  failure_end?: string;
+  succeeded_on?: string;
+  failed_on?: string;
+  running_on?: string;
+}
+
+export type Result = "succeeded" | "failed" | "running" | "unknown" | "no success";
+
+export interface Entry extends Run {
+  machine?: string;
+  result: Result;
+  exit_code?: number;
+  error?: string;
+  count?: number;
+  last?: string;
+}
+
+export interface History {
+  job?: Job;
+  runs: Entry[] | null;
+  exhausted?: string[];
+  incomplete?: string;
+}
+
+export type JobState = "hung" | "failed" | "overdue" | "unknown" | "paused" | "running" | "ok";
 
 export interface Jobs {
   jobs: Job[] | null;
@@ -112,7 +156,8 @@ export interface News {
   jobs?: Jobs;
   gone?: string;
   why?: Record<string, string>; // by the name of the lock
-  advice?: Record<string, string[]>; // by the name of the job
+  history?: History;
+  digests?: Record<string, Digest>; // by the name of the job
 }
 
 // holders lists all holders of a lock, whether they share it or not.

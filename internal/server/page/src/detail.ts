@@ -6,12 +6,13 @@ import { capital, duration } from "./words.js";
 
 const listed = 20; // waiters
 
-// showLock draws the chosen lock with its queue, and says what conch why says about it.
+// showLock draws the chosen lock with its queue, and says what conch why says about it. A lock that
+// the user has not asked for is shown only while it is in use.
 export function showLock(live: Live): void {
   const lock = live.chosen;
   const waiters = lock?.waiters.slice(0, listed) ?? [];
   const more = lock ? lock.waiters.length + lock.more - waiters.length : 0;
-  patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", hidden: live.lock === "" },
+  patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", hidden: !lock && !live.asked },
     h("h2", {}, `Lock ${live.lock}`),
     h("div", { id: "why" }, ...sentences(live, lock).map((text: string): Node => h("p", {}, `${capital(text)}.`))),
     h("p", { class: "note", hidden: waiters.length === 0 }, "Waiting, in this order as far as is known:"),

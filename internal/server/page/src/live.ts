@@ -1,36 +1,54 @@
-import type { Jobs, Lock, News, Status, View } from "./cluster.js";
+import type { Digest, History, Jobs, Lock, News, Status, View } from "./cluster.js";
 
 const pause = 100; // News of so many milliseconds is drawn at once, so that a slow machine keeps up.
+
+// jobAddress returns what stands behind # in a link to the history of a job.
+export function jobAddress(job: string): string {
+  return `job/${encodeURIComponent(job)}`;
+}
 
 // Live is what is known about a running cluster. Of the peers that are asked, it believes the
 // first one that answers.
 export class Live {
   view?: View;
   jobs?: Jobs;
+  lock = ""; // the lock that is shown in detail
+  asked = false; // The user has chosen that lock. Otherwise the page has.
+  job = ""; // the job whose history takes the place of the overview
+  history?: History & { digest: Digest }; // of that job
   status?: Status; // of the peer whose view this is
   gone = ""; // why nothing is known now
 
   private came = 0; // the clock of this machine when the view came
   private why = new Map<string, string>();
-  private advice = new Map<string, string[]>();
+  private digests = new Map<string, Digest>();
   private readonly said: Status[] = []; // by source
   private readonly away: string[] = []; // by source: why it does not answer; empty if it does
-  private readonly stream = new EventSource("api/live");
+  private stream?: EventSource;
   private soon?: number; // the timer of the next refresh
   private readonly timer = setInterval((): void => this.refreshSoon(), 1000);
 
-  // Lock is the name of the lock that is shown in detail. Changed is called when there is
-  // something new to draw.
-  constructor(public lock: string, private readonly changed: () => void) {
+  // Changed is called when there is something new to draw.
+  constructor(private readonly changed: () => void) {}
+
+  // open turns to a job, or to the overview with a lock in detail. What is known stays meanwhile.
+  open(kind: string, name: string): void {
+    this.lock = name;
+    this.asked = kind === "live" && name !== "";
+    this.job = kind === "job" ? name : "";
+    this.history = undefined;
+    this.stream?.close();
+    this.stream = new EventSource(`api/live?job=${encodeURIComponent(this.job)}`);
     this.stream.onmessage = (e: MessageEvent<string>): void => this.take(JSON.parse(e.data) as News);
     this.stream.onerror = (): void => {
       this.gone = "The server of this page does not answer. The page keeps trying.";
       this.changed();
     };
+    this.changed();
   }
 
   close(): void {
-    this.stream.close();
+    this.stream?.close();
     clearInterval(this.timer);
     clearTimeout(this.soon);
   }
@@ -41,7 +59,7 @@ export class Live {
 
   // address is what stands behind # in a link to this page.
   get address(): string {
-    return `live/${encodeURIComponent(this.lock)}`;
+    return this.job ? jobAddress(this.job) : `live/${encodeURIComponent(this.lock)}`;
   }
 
   // chosen is the lock that is shown in detail, if the view lists it.
@@ -64,14 +82,14 @@ export class Live {
     return this.why.get(lock) ?? this.view?.blocked ?? "";
   }
 
-  // advise says what has happened to a job and what to do, in the words of conch jobs.
-  advise(job: string): string[] {
-    return this.advice.get(job) ?? [];
+  digest(job: string): Digest {
+    return this.digests.get(job) ?? {};
   }
 
   // choose shows another lock in detail.
   choose(lock: string): void {
     this.lock = lock;
+    this.asked = true;
     this.changed();
   }
 
@@ -93,7 +111,7 @@ export class Live {
       this.said[n.source] = n.peer;
     }
     this.status = this.said[first] ?? this.status;
-    if (n.source === first) {
+    if (n.source === first || this.away.length === 0) { // Jobs may come before any other answer.
       this.believe(n);
     }
     this.refreshSoon();
@@ -102,7 +120,10 @@ export class Live {
   private believe(n: News): void {
     if (n.jobs) {
       this.jobs = n.jobs;
-      this.advice = new Map(Object.entries(n.advice ?? {}));
+      this.digests = new Map(Object.entries(n.digests ?? {}));
+    }
+    if (n.history) {
+      this.history = { ...n.history, digest: Object.values(n.digests ?? {})[0] ?? {} };
     }
     if (n.view || n.why) {
       this.why = new Map(Object.entries(n.why ?? {}));

@@ -61,14 +61,16 @@ class Page {
   async open(): Promise<void> {
     const address = location.hash.slice(1);
     this.written = address;
-    this.live?.close();
-    this.live = undefined;
-    const isLive = this.config.live === true && (address === "" || address.startsWith("live/"));
+    const [kind] = address.split("/");
+    const isLive = this.config.live === true && ["", "live", "job"].includes(kind);
     document.documentElement.classList.toggle("live", isLive);
     if (isLive) {
-      this.watch(unescaped(address.slice("live/".length))); // An @ in it is part of the lock's name.
+      this.live ??= this.watch();
+      this.live.open(kind, unescaped(address.slice(kind.length + 1))); // An @ in it is part of the name.
       return;
     }
+    this.live?.close();
+    this.live = undefined;
     const [name, place] = address.split("@").map(unescaped);
     const at = place === undefined ? undefined : Number(place) || 0;
     const moment = this.catalog.moments.find((m) => m.id === name);
@@ -94,7 +96,8 @@ class Page {
   }
 
   // watch shows the running cluster.
-  private watch(lock: string): void {
+  private watch(): Live {
+    let lock = "";
     const draw = (): void => {
       overview.show(live);
       if (live.lock !== lock) {
@@ -106,16 +109,14 @@ class Page {
         store.follow();
       }
     };
-    const live = new Live(lock, draw);
+    const live = new Live(draw);
     const demo = this.config.steer ? new Demo(live, draw) : undefined;
-    this.live = live;
-    document.title = "Conch cluster";
     document.documentElement.classList.toggle("demo", demo !== undefined);
     store.pause();
     if (demo) {
       store.show(demo, 0);
     }
-    overview.show(live);
+    return live;
   }
 
   private async openRun(word: string, at?: number, story?: Story): Promise<void> {

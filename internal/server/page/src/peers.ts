@@ -12,24 +12,39 @@ interface Condition {
   remarks: string[];
 }
 
-// peerRows lists the peer that was asked, and the others as it sees them. Those with trouble come
-// first, and then the voters, so that a shortened table has the rows that matter.
-export function peerRows(live: Live): Row[] {
+interface Judged {
+  peer: Link;
+  c: Condition;
+}
+
+const chips = 7; // peers that the head of the page names
+
+// judged lists the peer that was asked, and the others as it sees them. Those with trouble come
+// first, and then the voters, so that a shortened list has the peers that matter.
+function judged(live: Live): Judged[] {
   const status = live.status;
   if (!status) {
     return [];
   }
   const unreached = unreachedBy(live.statuses.filter((s: Status): boolean => s !== status));
-  const ranked: { rank: number; row: Row }[] = [];
-  for (const peer of [{ ...status, up: true }, ...status.links]) {
-    const c = condition(peer, status, unreached.get(peer.name) ?? []);
+  const rank = ({ peer, c }: Judged): number => (c.tone === "bad" || c.tone === "warn" ? 0 : c.state === "down" ? 4 : 2) + (peer.voter ? 0 : 1);
+  return [{ ...status, up: true }, ...status.links]
+    .map((peer: Link): Judged => ({ peer, c: condition(peer, status, unreached.get(peer.name) ?? []) }))
+    .sort((a: Judged, b: Judged): number => rank(a) - rank(b) || a.peer.name.localeCompare(b.peer.name));
+}
+
+export function peerRows(live: Live): Row[] {
+  return judged(live).map(({ peer, c }: Judged): Row => {
     const role = (peer.voter ? "voter" : peer.spare ? "spare" : "no vote") + (peer.site ? ` in ${peer.site}` : "");
-    const cells = (): Cell[] => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"]];
-    const rank = (c.tone === "bad" || c.tone === "warn" ? 0 : c.state === "down" ? 4 : 2) + (peer.voter ? 0 : 1);
-    ranked.push({ rank, row: { name: peer.name, isLock: false, words: `${role} ${c.state} ${peer.addr}`, cells } });
-  }
-  type Ranked = (typeof ranked)[number];
-  return ranked.sort((a: Ranked, b: Ranked): number => a.rank - b.rank || a.row.name.localeCompare(b.row.name)).map((r: Ranked): Row => r.row);
+    return { name: peer.name, words: `${role} ${c.state} ${peer.addr}`, cells: (): Cell[] => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"]] };
+  });
+}
+
+// peerChips shows the health of the peers in one line.
+export function peerChips(live: Live): Node[] {
+  const all = judged(live);
+  const named = all.slice(0, chips).map(({ peer, c }: Judged): Node => h("span", { class: `chip ${c.tone}` }, h("b", {}, peer.name), ` ${c.state}`));
+  return all.length > chips ? [...named, h("span", {}, `and ${all.length - chips} more`)] : named;
 }
 
 // unreachedBy returns, for each peer, which of some others have no connection to it.

@@ -1,4 +1,4 @@
-import { type Holder, holders, type Job, type JobState, type Lock, peersOf, type Waiter } from "./cluster.js";
+import { type Holder, holders, type Lock, peersOf, type Reservation, type Waiter } from "./cluster.js";
 import { h } from "./dom.js";
 import type { Live } from "./live.js";
 import type { Cell, Row } from "./table.js";
@@ -6,16 +6,22 @@ import { count, duration, list } from "./words.js";
 
 // lockRow shows a lock with all its holders.
 export function lockRow(lock: Lock, live: Live): Row {
-  return { name: lock.name, isLock: true, words: callers(lock), cells: (): Cell[] => [holdersCell(lock, live), waitersCell(lock, "waiter", live)] };
+  return { name: lock.name, head: (): Cell => lockButton(lock, live), words: callers(lock), cells: (): Cell[] => [holdersCell(lock, live), waitersCell(lock, "waiter", live)] };
 }
 
 // leaderRow shows who leads, and who would take over.
 export function leaderRow(lock: Lock, live: Live): Row {
-  return { name: lock.name, isLock: true, words: callers(lock), cells: (): Cell[] => [holdersCell(lock, live), waitersCell(lock, "candidate")] };
+  return { name: lock.name, head: (): Cell => lockButton(lock, live), words: callers(lock), cells: (): Cell[] => [holdersCell(lock, live), waitersCell(lock, "candidate")] };
+}
+
+function lockButton({ name }: Lock, live: Live): Cell {
+  return [h("button", { type: "button", "data-lock": name, "aria-pressed": String(name === live.lock) }, name)];
 }
 
 function callers(lock: Lock): string {
-  return [...holders(lock), ...lock.waiters].map((c: Holder | Waiter): string => `${c.peer} ${c.label ?? ""}`).join(" ");
+  const reservation = lock.holder?.reservation;
+  const reserved = reservation ? `reserved ${reservation.label ?? ""} ` : "";
+  return reserved + [...holders(lock), ...lock.waiters].map((c: Holder | Waiter): string => `${c.peer} ${c.label ?? ""}`).join(" ");
 }
 
 function holdersCell(lock: Lock, live: Live): Cell {
@@ -23,7 +29,15 @@ function holdersCell(lock: Lock, live: Live): Cell {
   if (all.length === 0) {
     return [badge("warn", lock.lent || live.unknown ? "unknown" : "nobody"), h("small", {}, live.explain(lock.name))];
   }
-  return [h("ul", { class: "holders" }, ...all.map((holder: Holder): Node => holderLine(holder, live)))];
+  return [h("ul", { class: "holders" }, ...all.flatMap((holder: Holder): Node[] => [
+    ...(holder.reservation ? [reservationLine(holder.reservation, live)] : []),
+    ...(holder.reservation?.token === holder.token ? [] : [holderLine(holder, live)]),
+  ]))];
+}
+
+function reservationLine({ label = "", until, token, ended }: Reservation, live: Live): Node {
+  const facts = [`${duration(-live.age(until))} left`, `token ${token}`, ended && `cannot be renewed: ${ended}`].filter(Boolean);
+  return h("li", {}, badge(ended ? "warn" : "busy", "reserved"), label, h("small", {}, facts.join(", ")));
 }
 
 function holderLine(holder: Holder, live: Live): Node {
@@ -52,56 +66,6 @@ function waitersCell(lock: Lock, noun: string, live?: Live): Cell {
   const at = `at ${list(peers.length > 5 ? [...peers.slice(0, 4), `${peers.length - 4} more peers`] : peers)}`;
   const longest = live ? `, for up to ${duration(Math.max(...lock.waiters.map((w: Waiter): number => live.age(w.since))))}` : "";
   return [count(lock.waiters.length + lock.more, noun), h("small", {}, at + longest)];
-}
-
-// jobRow shows how a job has fared.
-export function jobRow(job: Job, live: Live): Row {
-  const words = [job.state, job.missed && "missed", job.schedule, job.success?.by, job.failure?.by, job.running?.by].filter(Boolean).join(" ");
-  return { name: job.name, isLock: true, words, cells: (): Cell[] => [stateCell(job, live), successCell(job, live), failureCell(job, live)] };
-}
-
-const jobStates: Record<JobState, { urgency: number; tone: string }> = {
-  hung: { urgency: 0, tone: "bad" },
-  overdue: { urgency: 0, tone: "bad" },
-  failed: { urgency: 1, tone: "bad" },
-  paused: { urgency: 2, tone: "plain" },
-  running: { urgency: 4, tone: "good" },
-  ok: { urgency: 5, tone: "good" },
-};
-
-// urgency is smaller for the jobs that an operator should see first.
-export function urgency(job: Job): number {
-  return Math.min(jobStates[job.state]?.urgency ?? 0, job.missed ? 3 : Infinity);
-}
-
-function stateCell(job: Job, live: Live): Cell {
-  const facts = [
-    job.running && `running for ${duration(live.age(job.running.at))}, by ${job.running.by}`,
-    job.schedule && (job.cron ? job.schedule : `every ${job.schedule}`),
-    job.overdue && job.due && `${duration(live.age(job.due))} late`,
-    job.missed && job.last_missed && `${count(job.missed, "run")} missed, the last ${duration(live.age(job.last_missed))} ago`,
-    job.next && !job.pause && `next in ${duration(-live.age(job.next))}`,
-    job.attempts && job.attempts_used && `${job.attempts_used} of ${count(job.attempts, "attempt")} used`,
-  ].filter(Boolean);
-  const tone = job.pause?.overlong ? "warn" : jobStates[job.state]?.tone ?? "warn";
-  const advice = live.advise(job.name).map((line: string): Node => h("small", { class: "advice" }, line));
-  return [badge(tone, job.state), ...(job.missed ? [badge("warn", "missed")] : []), h("small", {}, facts.join("; ")), ...advice];
-}
-
-function successCell({ success }: Job, live: Live): Cell {
-  if (!success) {
-    return [h("span", { class: "dim" }, "none")];
-  }
-  return [`${duration(live.age(success.at))} ago, in ${duration(success.took / 1e9)}`, h("small", {}, `by ${success.by}`)];
-}
-
-function failureCell({ failure, failing }: Job, live: Live): Cell {
-  if (!failure) {
-    return [h("span", { class: "dim" }, "none")];
-  }
-  const how = failure.exit_code ? `exit code ${failure.exit_code}` : failure.error;
-  const again = failure.count > 1 ? `, ${failure.count} in a row` : "";
-  return [h("span", { class: failing ? "" : "dim" }, `${duration(live.age(failure.at))} ago: ${how}${again}`), h("small", {}, `by ${failure.by}`)];
 }
 
 // badge marks a state with a colour.

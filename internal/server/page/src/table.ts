@@ -4,15 +4,16 @@ export type Cell = (Node | string)[];
 
 // Row is a line of a table. Its cells are made only if it is shown.
 export interface Row {
-  name: string;
-  isLock: boolean; // The name is a button that shows the lock in detail.
+  name: string; // unique in its table
+  head?: () => Cell; // shown in place of the name
   words: string; // The filter looks at these, and at the name.
   cells: () => Cell[];
+  below?: () => Cell; // gets the full width of the table, unless it is empty
 }
 
 const few = 12; // A table shows so many rows until somebody wants all.
 
-// Table is a section with a row for each of some locks or peers. What is there stays in place while its
+// Table is a section with a row for each of some jobs, runs, locks or peers. What is there stays in place while its
 // text changes: a button that is replaced in the middle of a click does nothing.
 export class Table {
   private readonly body: HTMLElement;
@@ -38,29 +39,34 @@ export class Table {
   }
 
   // show lists the rows that have all words of the filter. Missing says why rows may be missing.
-  show(rows: Row[], filter: string[], chosen: string, missing: string): void {
+  show(rows: Row[], filter: string[], missing: string): void {
     const matching = rows.filter((r: Row): boolean => {
       const text = `${r.name} ${r.words}`.toLowerCase();
       return filter.every((word: string): boolean => text.includes(word));
     });
-    this.draw(this.all ? matching : matching.slice(0, few), chosen);
+    this.draw(this.all ? matching : matching.slice(0, few));
     this.total.textContent = missing && rows.length === 0 ? "" : filter.length > 0 ? `${matching.length} of ${rows.length}` : String(rows.length);
     this.note.textContent = missing || (rows.length === 0 ? this.none : matching.length === 0 ? "None matches the filter." : "");
     patch(this.more, h("button", { type: "button", class: "more", hidden: matching.length <= few }, this.all ? "Show fewer" : `Show all ${matching.length}`));
     get(`#${this.id} table`).hidden = matching.length === 0;
   }
 
-  private draw(rows: Row[], chosen: string): void {
+  private draw(rows: Row[]): void {
     const next = new Map<string, HTMLElement>();
-    for (const r of rows) {
-      const name = r.isLock ? h("button", { type: "button", "data-lock": r.name, "aria-pressed": String(r.name === chosen) }, r.name) : r.name;
-      const cells = r.cells().map((parts: (Node | string)[], i: number): Node => h("td", { "data-column": this.columns[i + 1] }, ...parts));
-      const row = h("tr", {}, h("th", { scope: "row" }, name), ...cells);
-      const old = this.shown.get(r.name);
+    const add = (key: string, row: HTMLElement): void => {
+      const old = this.shown.get(key);
       if (old) {
         patch(old, row);
       }
-      next.set(r.name, old ?? row);
+      next.set(key, old ?? row);
+    };
+    for (const r of rows) {
+      const cells = r.cells().map((parts: Cell, i: number): Node => h("td", { "data-column": this.columns[i + 1] }, ...parts));
+      add(`row ${r.name}`, h("tr", {}, h("th", { scope: "row" }, ...(r.head?.() ?? [r.name])), ...cells));
+      const below = r.below?.() ?? [];
+      if (below.length > 0) {
+        add(`below ${r.name}`, h("tr", { class: "below" }, h("td", { colspan: this.columns.length }, ...below)));
+      }
     }
     for (const [name, row] of this.shown) {
       if (!next.has(name)) {

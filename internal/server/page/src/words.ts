@@ -50,3 +50,22 @@ export function duration(seconds: number): string {
 export function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
+
+// runTime writes how long a run took, with two units at most.
+export function runTime(nanoseconds: number): string {
+  const ms = Math.round(nanoseconds / 1e6);
+  if (ms < 10_000) {
+    return ms < 1000 ? `${ms}ms` : `${Math.round(ms / 100) / 10}s`;
+  }
+  const s = Math.round(ms / 1000);
+  return s > 60 && s < 3600 && s % 60 > 0 ? `${duration(s)}${s % 60}s` : duration(s);
+}
+
+const dateParts: Intl.DateTimeFormatOptions = { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23", timeZoneName: "short" };
+const [thisYear, otherYear] = [new Intl.DateTimeFormat("en", dateParts), new Intl.DateTimeFormat("en", { ...dateParts, year: "numeric" })];
+
+// date writes a time in the zone of the browser, and names that zone.
+export function date(time: string): string {
+  const d = new Date(time);
+  return (d.getFullYear() === new Date().getFullYear() ? thisYear : otherYear).format(d);
+}

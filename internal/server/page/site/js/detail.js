@@ -6,7 +6,7 @@ export function showLock(live) {
     const lock = live.chosen;
     const waiters = lock?.waiters.slice(0, listed) ?? [];
     const more = lock ? lock.waiters.length + lock.more - waiters.length : 0;
-    patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", hidden: live.lock === "" }, h("h2", {}, `Lock ${live.lock}`), h("div", { id: "why" }, ...sentences(live, lock).map((text) => h("p", {}, `${capital(text)}.`))), h("p", { class: "note", hidden: waiters.length === 0 }, "Waiting, in this order as far as is known:"), h("ol", {}, ...waiters.map((w) => waiterLine(w, live))), h("p", { class: "note", hidden: more === 0 }, `and ${more} more`)));
+    patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", hidden: !lock && !live.asked }, h("h2", {}, `Lock ${live.lock}`), h("div", { id: "why" }, ...sentences(live, lock).map((text) => h("p", {}, `${capital(text)}.`))), h("p", { class: "note", hidden: waiters.length === 0 }, "Waiting, in this order as far as is known:"), h("ol", {}, ...waiters.map((w) => waiterLine(w, live))), h("p", { class: "note", hidden: more === 0 }, `and ${more} more`)));
 }
 function sentences(live, lock) {
     const why = live.explain(live.lock);

@@ -1,30 +1,44 @@
 const pause = 100;
+export function jobAddress(job) {
+    return `job/${encodeURIComponent(job)}`;
+}
 export class Live {
-    lock;
     changed;
     view;
     jobs;
+    lock = "";
+    asked = false;
+    job = "";
+    history;
     status;
     gone = "";
     came = 0;
     why = new Map();
-    advice = new Map();
+    digests = new Map();
     said = [];
     away = [];
-    stream = new EventSource("api/live");
+    stream;
     soon;
     timer = setInterval(() => this.refreshSoon(), 1000);
-    constructor(lock, changed) {
-        this.lock = lock;
+    constructor(changed) {
         this.changed = changed;
+    }
+    open(kind, name) {
+        this.lock = name;
+        this.asked = kind === "live" && name !== "";
+        this.job = kind === "job" ? name : "";
+        this.history = undefined;
+        this.stream?.close();
+        this.stream = new EventSource(`api/live?job=${encodeURIComponent(this.job)}`);
         this.stream.onmessage = (e) => this.take(JSON.parse(e.data));
         this.stream.onerror = () => {
             this.gone = "The server of this page does not answer. The page keeps trying.";
             this.changed();
         };
+        this.changed();
     }
     close() {
-        this.stream.close();
+        this.stream?.close();
         clearInterval(this.timer);
         clearTimeout(this.soon);
     }
@@ -32,7 +46,7 @@ export class Live {
         return this.view?.locks ?? [];
     }
     get address() {
-        return `live/${encodeURIComponent(this.lock)}`;
+        return this.job ? jobAddress(this.job) : `live/${encodeURIComponent(this.lock)}`;
     }
     get chosen() {
         return this.locks.find((l) => l.name === this.lock);
@@ -46,11 +60,12 @@ export class Live {
     explain(lock) {
         return this.why.get(lock) ?? this.view?.blocked ?? "";
     }
-    advise(job) {
-        return this.advice.get(job) ?? [];
+    digest(job) {
+        return this.digests.get(job) ?? {};
     }
     choose(lock) {
         this.lock = lock;
+        this.asked = true;
         this.changed();
     }
     age(time) {
@@ -69,7 +84,7 @@ export class Live {
             this.said[n.source] = n.peer;
         }
         this.status = this.said[first] ?? this.status;
-        if (n.source === first) {
+        if (n.source === first || this.away.length === 0) {
             this.believe(n);
         }
         this.refreshSoon();
@@ -77,7 +92,10 @@ export class Live {
     believe(n) {
         if (n.jobs) {
             this.jobs = n.jobs;
-            this.advice = new Map(Object.entries(n.advice ?? {}));
+            this.digests = new Map(Object.entries(n.digests ?? {}));
+        }
+        if (n.history) {
+            this.history = { ...n.history, digest: Object.values(n.digests ?? {})[0] ?? {} };
         }
         if (n.view || n.why) {
             this.why = new Map(Object.entries(n.why ?? {}));

@@ -57,14 +57,16 @@ class Page {
     async open() {
         const address = location.hash.slice(1);
         this.written = address;
-        this.live?.close();
-        this.live = undefined;
-        const isLive = this.config.live === true && (address === "" || address.startsWith("live/"));
+        const [kind] = address.split("/");
+        const isLive = this.config.live === true && ["", "live", "job"].includes(kind);
         document.documentElement.classList.toggle("live", isLive);
         if (isLive) {
-            this.watch(unescaped(address.slice("live/".length)));
+            this.live ??= this.watch();
+            this.live.open(kind, unescaped(address.slice(kind.length + 1)));
             return;
         }
+        this.live?.close();
+        this.live = undefined;
         const [name, place] = address.split("@").map(unescaped);
         const at = place === undefined ? undefined : Number(place) || 0;
         const moment = this.catalog.moments.find((m) => m.id === name);
@@ -91,7 +93,8 @@ class Page {
             void store.play();
         }
     }
-    watch(lock) {
+    watch() {
+        let lock = "";
         const draw = () => {
             overview.show(live);
             if (live.lock !== lock) {
@@ -103,16 +106,14 @@ class Page {
                 store.follow();
             }
         };
-        const live = new Live(lock, draw);
+        const live = new Live(draw);
         const demo = this.config.steer ? new Demo(live, draw) : undefined;
-        this.live = live;
-        document.title = "Conch cluster";
         document.documentElement.classList.toggle("demo", demo !== undefined);
         store.pause();
         if (demo) {
             store.show(demo, 0);
         }
-        overview.show(live);
+        return live;
     }
     async openRun(word, at, story) {
         let notice = "";

@@ -1,8 +1,12 @@
+import { copy } from "./advice.js";
 import { isLead } from "./cluster.js";
 import { showLock } from "./detail.js";
 import { get, h, patch, still } from "./dom.js";
+import { showHealth } from "./health.js";
+import { showHistory } from "./history.js";
+import { jobRows, stateFilters } from "./jobs.js";
 import { peerRows } from "./peers.js";
-import { jobRow, leaderRow, lockRow, urgency } from "./rows.js";
+import { leaderRow, lockRow } from "./rows.js";
 import { Table } from "./table.js";
 import { capital, count } from "./words.js";
 export class Overview {
@@ -12,18 +16,32 @@ export class Overview {
     leaders = new Table("leaders", "Nobody leads, or wants to.", this.redraw);
     locks = new Table("locks", "No lock is held or waited for.", this.redraw);
     peers = new Table("members", "No peer has answered yet.", this.redraw);
+    runs = new Table("runs", "No run is recorded.", this.redraw);
     live;
+    job = "";
     constructor() {
         this.filter.addEventListener("input", this.redraw);
         get("#overview").addEventListener("click", (e) => {
-            const lock = e.target.dataset.lock;
-            if (lock !== undefined) {
+            const target = e.target;
+            const { lock, filter } = target.dataset;
+            if (target.matches(".copy")) {
+                void copy(target);
+            }
+            else if (filter !== undefined) {
+                this.filter.value = this.filter.value === filter ? "" : filter;
+                this.update();
+            }
+            else if (lock !== undefined) {
                 this.live?.choose(lock);
                 get("#lock").scrollIntoView({ block: "nearest", behavior: still() ? "instant" : "smooth" });
             }
         });
     }
     show(live) {
+        if (live.job !== this.job && live.job !== "") {
+            scrollTo(0, 0);
+        }
+        this.job = live.job;
         this.live = live;
         this.update();
     }
@@ -33,49 +51,27 @@ export class Overview {
             return;
         }
         get("#overview").classList.toggle("stale", live.gone !== "");
-        const { tone, text, troubles } = health(live);
-        const lines = troubles.map((line) => h("li", {}, line));
-        patch(get("#health"), h("section", { id: "health", class: tone, role: "status" }, h("h2", {}, text), h("ul", {}, ...lines)));
+        get("#overview").classList.toggle("of-job", live.job !== "");
+        showHealth(live);
+        showLock(live);
+        if (live.job) {
+            showHistory(live, this.runs);
+        }
+        else {
+            this.showTables(live);
+        }
+    }
+    showTables(live) {
         const words = this.filter.value.toLowerCase().split(/\s+/).filter(Boolean);
         const unlisted = live.view?.more ? `At least ${count(live.view.more, "more lock is", "more locks are")} in use, and not listed.` : "";
         const unknown = live.unknown && `Locks may be held that are not shown: ${live.unknown}.`;
         const incomplete = live.jobs?.incomplete ? `Jobs or runs may be missing: ${live.view?.blocked || live.jobs.incomplete}.` : capital(live.jobs?.warning ?? "");
-        const jobs = [...(live.jobs?.jobs ?? [])].sort((a, b) => urgency(a) - urgency(b));
+        patch(get("#states"), h("p", { id: "states" }, ...stateFilters(live.jobs?.jobs ?? [], words)));
         const others = live.locks.filter((l) => !isLead(l));
-        this.jobs.show(jobs.map((j) => jobRow(j, live)), words, live.lock, live.jobs ? incomplete : "Loading");
-        this.leaders.show(live.locks.filter(isLead).map((l) => leaderRow(l, live)), words, live.lock, live.view ? unknown || unlisted : "Loading");
-        this.locks.show(others.map((l) => lockRow(l, live)), words, live.lock, live.view ? unknown || unlisted : "Loading");
+        this.jobs.show(jobRows(live), words, live.jobs ? incomplete : "Loading");
+        this.leaders.show(live.locks.filter(isLead).map((l) => leaderRow(l, live)), words, live.view ? unknown || unlisted : "Loading");
+        this.locks.show(others.map((l) => lockRow(l, live)), words, live.view ? unknown || unlisted : "Loading");
         const alone = live.status?.links.length && live.status.links.every((l) => !l.up);
-        this.peers.show(peerRows(live), words, "", alone ? "This peer reaches no other peer. It may be cut off while the others go on." : "");
-        showLock(live);
+        this.peers.show(peerRows(live), words, alone ? "This peer reaches no other peer. It may be cut off while the others go on." : "");
     }
-}
-function health(live) {
-    if (live.gone || !live.status) {
-        return { tone: live.gone ? "bad" : "warn", text: live.gone || "Loading", troubles: live.gone && live.view ? ["What follows is the last known state."] : [] };
-    }
-    const { name, summary, health: { ready, reason, majority, voters, warnings } } = live.status;
-    const text = ready ? `Locks can be acquired at ${name}: ${summary}.` : `Peer ${name} is not ready: ${summary}.`;
-    const troubles = ready ? [] : [`${live.view?.blocked ? capital(live.view.blocked) : reason}.`];
-    for (const voter of majority ? voters ?? [] : []) {
-        if (!voter.votes && voter.name !== name) {
-            troubles.push(voter.state === "down" ? `Voter ${voter.name} is down.` : `Voter ${voter.name} does not vote: ${voter.reason}.`);
-        }
-    }
-    troubles.push(...(warnings ?? []).map((warning) => `Warning: ${warning}.`));
-    for (const warning of live.view?.warnings ?? []) {
-        troubles.push(`Voter ${warning.peer}: ${warning.text}.`);
-    }
-    const jobs = live.jobs?.jobs ?? [];
-    for (const [n, one, many] of [
-        [jobs.filter((j) => j.state === "hung").length, "job hangs", "jobs hang"],
-        [jobs.filter((j) => j.state === "overdue").length, "job is overdue", "jobs are overdue"],
-        [jobs.filter((j) => j.state === "failed").length, "job has failed", "jobs have failed"],
-        [jobs.filter((j) => j.pause?.overlong === true).length, "job has been paused for over a week", "jobs have been paused for over a week"],
-    ]) {
-        if (n > 0) {
-            troubles.push(`${count(n, one, many)}.`);
-        }
-    }
-    return { tone: !ready ? "bad" : troubles.length > 0 ? "warn" : "good", text, troubles };
 }

@@ -1,21 +1,28 @@
 import { h } from "./dom.js";
 import { badge } from "./rows.js";
 import { duration, list } from "./words.js";
-export function peerRows(live) {
+const chips = 7;
+function judged(live) {
     const status = live.status;
     if (!status) {
         return [];
     }
     const unreached = unreachedBy(live.statuses.filter((s) => s !== status));
-    const ranked = [];
-    for (const peer of [{ ...status, up: true }, ...status.links]) {
-        const c = condition(peer, status, unreached.get(peer.name) ?? []);
+    const rank = ({ peer, c }) => (c.tone === "bad" || c.tone === "warn" ? 0 : c.state === "down" ? 4 : 2) + (peer.voter ? 0 : 1);
+    return [{ ...status, up: true }, ...status.links]
+        .map((peer) => ({ peer, c: condition(peer, status, unreached.get(peer.name) ?? []) }))
+        .sort((a, b) => rank(a) - rank(b) || a.peer.name.localeCompare(b.peer.name));
+}
+export function peerRows(live) {
+    return judged(live).map(({ peer, c }) => {
         const role = (peer.voter ? "voter" : peer.spare ? "spare" : "no vote") + (peer.site ? ` in ${peer.site}` : "");
-        const cells = () => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"]];
-        const rank = (c.tone === "bad" || c.tone === "warn" ? 0 : c.state === "down" ? 4 : 2) + (peer.voter ? 0 : 1);
-        ranked.push({ rank, row: { name: peer.name, isLock: false, words: `${role} ${c.state} ${peer.addr}`, cells } });
-    }
-    return ranked.sort((a, b) => a.rank - b.rank || a.row.name.localeCompare(b.row.name)).map((r) => r.row);
+        return { name: peer.name, words: `${role} ${c.state} ${peer.addr}`, cells: () => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"]] };
+    });
+}
+export function peerChips(live) {
+    const all = judged(live);
+    const named = all.slice(0, chips).map(({ peer, c }) => h("span", { class: `chip ${c.tone}` }, h("b", {}, peer.name), ` ${c.state}`));
+    return all.length > chips ? [...named, h("span", {}, `and ${all.length - chips} more`)] : named;
 }
 function unreachedBy(others) {
     const by = new Map();

@@ -24,28 +24,33 @@ export class Table {
         });
         get(`#${id}`).append(this.note, this.more);
     }
-    show(rows, filter, chosen, missing) {
+    show(rows, filter, missing) {
         const matching = rows.filter((r) => {
             const text = `${r.name} ${r.words}`.toLowerCase();
             return filter.every((word) => text.includes(word));
         });
-        this.draw(this.all ? matching : matching.slice(0, few), chosen);
+        this.draw(this.all ? matching : matching.slice(0, few));
         this.total.textContent = missing && rows.length === 0 ? "" : filter.length > 0 ? `${matching.length} of ${rows.length}` : String(rows.length);
         this.note.textContent = missing || (rows.length === 0 ? this.none : matching.length === 0 ? "None matches the filter." : "");
         patch(this.more, h("button", { type: "button", class: "more", hidden: matching.length <= few }, this.all ? "Show fewer" : `Show all ${matching.length}`));
         get(`#${this.id} table`).hidden = matching.length === 0;
     }
-    draw(rows, chosen) {
+    draw(rows) {
         const next = new Map();
-        for (const r of rows) {
-            const name = r.isLock ? h("button", { type: "button", "data-lock": r.name, "aria-pressed": String(r.name === chosen) }, r.name) : r.name;
-            const cells = r.cells().map((parts, i) => h("td", { "data-column": this.columns[i + 1] }, ...parts));
-            const row = h("tr", {}, h("th", { scope: "row" }, name), ...cells);
-            const old = this.shown.get(r.name);
+        const add = (key, row) => {
+            const old = this.shown.get(key);
             if (old) {
                 patch(old, row);
             }
-            next.set(r.name, old ?? row);
+            next.set(key, old ?? row);
+        };
+        for (const r of rows) {
+            const cells = r.cells().map((parts, i) => h("td", { "data-column": this.columns[i + 1] }, ...parts));
+            add(`row ${r.name}`, h("tr", {}, h("th", { scope: "row" }, ...(r.head?.() ?? [r.name])), ...cells));
+            const below = r.below?.() ?? [];
+            if (below.length > 0) {
+                add(`below ${r.name}`, h("tr", { class: "below" }, h("td", { colspan: this.columns.length }, ...below)));
+            }
         }
         for (const [name, row] of this.shown) {
             if (!next.has(name)) {

@@ -35,3 +35,17 @@ export function duration(seconds) {
 export function capital(text) {
     return text.charAt(0).toUpperCase() + text.slice(1);
 }
+export function runTime(nanoseconds) {
+    const ms = Math.round(nanoseconds / 1e6);
+    if (ms < 10_000) {
+        return ms < 1000 ? `${ms}ms` : `${Math.round(ms / 100) / 10}s`;
+    }
+    const s = Math.round(ms / 1000);
+    return s > 60 && s < 3600 && s % 60 > 0 ? `${duration(s)}${s % 60}s` : duration(s);
+}
+const dateParts = { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23", timeZoneName: "short" };
+const [thisYear, otherYear] = [new Intl.DateTimeFormat("en", dateParts), new Intl.DateTimeFormat("en", { ...dateParts, year: "numeric" })];
+export function date(time) {
+    const d = new Date(time);
+    return (d.getFullYear() === new Date().getFullYear() ? thisYear : otherYear).format(d);
+}

@@ -1,0 +1,171 @@
+package browser
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// withPast starts a cluster as users do, and gives it the jobs of testdata/past. The page is that of web1.
+func withPast(t *testing.T, jobs int) *operated {
+	t.Helper()
+	if browser == nil {
+		t.Skip("there is no Chromium in PATH")
+	}
+	o := &operated{tab: &tab{T: t}, dir: t.TempDir()}
+	start := func(name string, args ...string) *exec.Cmd {
+		peer := o.background(append(args, "--name", name, "--dir", filepath.Join(o.dir, name+".d"), "--socket", filepath.Join(o.dir, name),
+			"--listen", "127.0.0.1:0", "--serve", freeAddr(t))...)
+		t.Cleanup(func() { _ = peer.Process.Kill() }) // An orderly stop would wait for the other voters.
+		return peer
+	}
+	start("web1", "init")
+	o.shell("conch lock ready --wait 50s -- true && conch invite >web2.txt && conch invite >web3.txt")
+	o.tab = open(t, serve(t, "ui", "--addr", "unix:"+filepath.Join(o.dir, "web1")), chromedp.EmulateViewport(1280, 720), like("light"))
+	join := func(name string) *exec.Cmd {
+		return start(name, "join", "--invitation-file", filepath.Join(o.dir, name+".txt"))
+	}
+	o.b, o.c = join("web2"), join("web3")
+	o.says("#health", "survives 1 failure")
+	o.says("#health h2", "All is well.")
+	o.shell(fmt.Sprintf("past -jobs %d >backup && conch restore backup", jobs))
+	o.shell("conch jobs pause newsletter --by deploy@web2 --reason 'the mail server is being moved'")
+	o.says("#states", "1 paused")
+	return o
+}
+
+func freeAddr(t *testing.T) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// shell runs a script at web1.
+func (o *operated) shell(script string, args ...string) {
+	o.Helper()
+	cmd := exec.CommandContext(o.Context(), "sh", append([]string{"-c", script, "sh"}, args...)...)
+	cmd.Dir = o.dir
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(conch)+":"+os.Getenv("PATH"), "CONCH_ADDR=unix:"+filepath.Join(o.dir, "web1"))
+	if out, err := cmd.CombinedOutput(); err != nil {
+		o.Fatalf("%s: %v: %s", script, err, out)
+	}
+}
+
+// obey copies the command of a job's page that has some text, and runs it with true as the job's command.
+func (o *operated) obey(text string) {
+	o.Helper()
+	o.click(fmt.Sprintf(`#job .copy[aria-label*=%q]`, text))
+	o.shell(strings.Replace(value[string](o.tab, "getSelection().toString()"), "COMMAND", "true", 1))
+}
+
+// fits demands that nothing sticks out on a phone or a laptop.
+func (o *operated) fits(picture string) {
+	o.Helper()
+	o.narrow(picture + "-390-dark.png")
+	o.do(chromedp.EmulateViewport(1280, 720), like("light"))
+	o.wait(`document.documentElement.scrollWidth <= 1280`)
+	o.picture(picture + ".png")
+}
+
+// The page leads an operator from the headline to the runs of a job, and its commands work as they are shown.
+func TestHistory(t *testing.T) {
+	t.Parallel()
+	o := withPast(t, 8)
+	o.hold("web2", "lock", "reindex", "deploy@web2 (process 1, reindex)", "--every", "1s")
+	o.says("#states", "1 hung")
+	if err := o.c.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	o.says("#health .chip", "web3 down")
+	o.wait(`document.title == "1 job hangs, 1 has failed and 1 is overdue · Conch"`)
+	o.wait(`[...document.querySelectorAll("#jobs tbody tr:not(.below)")].every(r => r.offsetHeight < 40)`)
+	o.fits("jobs-8")
+
+	o.click("[data-job=nightly-report]")
+	o.says("#job", "nightly-report failed on web")
+	o.says("#runs tbody tr", "exit code 3")
+	o.wait(`["good", "warn", "bad"].map(c => document.querySelectorAll("#durations g." + c).length).join() == "57,2,1"`)
+	o.fits("history")
+	o.click("#runs .more")
+	o.says("#runs", "3 times, until ")
+	o.do(chromedp.Reload()) // The address alone leads to the same runs.
+	o.obey("jobs pause")
+	o.obey("jobs resume")
+	o.obey("--rerun")
+	o.says("#runs tbody tr", "succeeded")
+
+	o.click("#up")
+	o.click("[data-job=reindex]")
+	o.says("#why", "Held by deploy@web2")
+	o.says("#runs", "running")
+	o.fits("history-hung")
+	o.obey("jobs pause")
+	o.says("#job .badge", "paused")
+	o.says("#runs", "failed")
+	o.says("#health h2", "Job sync-prices is overdue.")
+	o.follow("job/nightly")
+	o.says("#job", "No job has this name.")
+}
+
+func TestManyJobs(t *testing.T) {
+	t.Parallel()
+	o := withPast(t, 500)
+	o.says("#health h2", "5 jobs have failed and 1 is overdue.")
+	o.wait(`document.querySelectorAll("[data-job]").length == 12`)
+	o.fits("jobs-500")
+	o.click("#jobs .more")
+	o.wait(`document.querySelectorAll("[data-job]").length == 500`)
+	o.click(`[data-filter="is:overdue"]`)
+	o.lists("jobs", "sync-prices")
+	o.follow("job/db-backup")
+	o.says("#runs .more", "Show all 100")
+	o.fits("history-100")
+}
+
+// Names, keys and labels are text on the page, and single words in its commands.
+func TestHostileJob(t *testing.T) {
+	t.Parallel()
+	o := withPast(t, 8)
+	const name, key = `<b id=markup>it's  $(touch ran) 50%25 #&/`, `</title><i id=markup>"; touch ran`
+	label := "<img id=markup src=x>" + strings.Repeat("long", 40)
+	o.shell(`! conch lock "$1" --once "$2" --label "$3" --attempts 1 -- false`, name, key, label)
+	o.shell(`! conch lock __proto__ --once constructor -- false`)
+	o.says("#jobs", "conch lock __proto__ ")
+	o.fits("hostile-overview")
+	o.click(`[data-job^="<b"]`)
+	o.says("#runs", key)
+	o.says("#runs", label[:40])
+	o.wait(fmt.Sprintf(`!document.querySelector("#markup") && document.querySelector("#job h2").textContent == %q`, name))
+	o.fits("hostile-history")
+	o.obey("--rerun")
+	o.says("#job .badge", "ok")
+	o.shell("! test -e ran")
+	open(t, serve(t, "ui", name, "--addr", "unix:"+filepath.Join(o.dir, "web2"))).says("#runs", key)
+}
+
+func TestLimitedCredential(t *testing.T) {
+	t.Parallel()
+	o := withPast(t, 8)
+	o.shell("conch invite --client viewer --rights see --locks 'db-*,cleanup' >credential")
+	o.tab = open(t, serve(t, "ui", "--credential-file", filepath.Join(o.dir, "credential")), chromedp.EmulateViewport(1280, 720))
+	o.lists("jobs", "cleanup", "db-backup")
+	o.wait(`!/nightly|failed/.test(document.body.innerText + document.title)`)
+	o.click("[data-job=cleanup]")
+	o.says("#runs", "exit code 3")
+	o.follow("job/nightly-report")
+	o.says("#runs", "The runs cannot be shown: ")
+	o.says("#runs", "credential")
+	o.says("#health h2", "The runs of this job are not known.")
+	o.wait(`!document.querySelector("#runs tbody tr, #durations g, #job code") && !document.body.innerText.includes("No job has this name")`)
+	o.picture("denied.png")
+}

@@ -1,0 +1,111 @@
+package live
+
+import (
+	"context"
+	"time"
+
+	"github.com/conchlock/conch/internal/text/words"
+	"github.com/conchlock/conch/view"
+)
+
+// Digest has what package view concludes about a job, so that the page agrees with conch jobs.
+type Digest struct {
+	view.Advice
+	Warnings   []string  `json:"warnings,omitempty"`
+	Pause      string    `json:"pause,omitempty"` // by whom, for how long and why
+	Next       time.Time `json:"next,omitzero"`
+	FailureEnd time.Time `json:"failure_end,omitzero"` // zero if only the start is known
+	// These are the machines of the job's runs.
+	SucceededOn string `json:"succeeded_on,omitempty"`
+	FailedOn    string `json:"failed_on,omitempty"`
+	RunningOn   string `json:"running_on,omitempty"`
+}
+
+func digest(j view.Job, now time.Time) Digest {
+	d := Digest{Advice: j.Advice(now), Next: j.NextRun()}
+	if j.Success != nil {
+		d.SucceededOn = j.Success.Host()
+	}
+	if j.Running != nil {
+		d.RunningOn = j.Running.Host()
+	}
+	if j.Failure != nil {
+		d.FailedOn = j.Failure.Host()
+		if end, known := j.Failure.End(); known {
+			d.FailureEnd = end
+		}
+	}
+	if j.Pause != nil {
+		d.Pause = j.Pause.Describe(now)
+		j.Pause = nil // The warning about a long pause would repeat the advice.
+	}
+	d.Warnings = j.Warnings(now)
+	return d
+}
+
+// A question returns news even if the source has not answered. The news then say why.
+type question func(context.Context) (n News, answered bool)
+
+func jobsOf(s Source) question {
+	return func(ctx context.Context) (News, bool) {
+		list, err := s.Jobs(ctx, "")
+		if err != nil {
+			list = view.Jobs{Incomplete: err.Error()}
+		}
+		n := News{Jobs: &list, Digests: make(map[string]Digest, len(list.Jobs))}
+		for _, j := range list.Jobs {
+			n.Digests[j.Name] = digest(j, list.At.Local())
+		}
+		return n, err == nil
+	}
+}
+
+func historyOf(s Source, job string) question {
+	return func(ctx context.Context) (News, bool) {
+		history, err := s.History(ctx, job)
+		if err != nil {
+			history = view.History{Incomplete: err.Error()}
+		}
+		n := News{History: &history}
+		if j := history.Job; j != nil {
+			d := digest(*j, history.At.Local())
+			if j.State != view.JobPaused && j.State != view.JobHung { // Their advice covers that.
+				d.Steps = append(d.Steps, stop(j))
+			}
+			n.Digests = map[string]Digest{j.Name: d}
+		}
+		return n, err == nil
+	}
+}
+
+// stop says how to stop a job, which may do harm without being in trouble itself.
+func stop(j *view.Job) view.Action {
+	command := words.ForShell("conch", "jobs", "pause", j.Name)
+	if j.Running != nil {
+		command += " --no-wait && " + words.ForShell("conch", "unlock", j.Name, "--force", "--reason", "it is paused")
+	}
+	return view.Action{To: "To stop the job everywhere", Command: command}
+}
+
+// poll repeats a question until the context ends: the longer the answer takes, the less often. A source
+// that cannot answer, such as an older peer, may still tell of locks.
+func poll(ctx context.Context, source int, tell func(News) error, ask question) {
+	for {
+		began := time.Now()
+		within, cancel := context.WithTimeout(ctx, patience)
+		n, answered := ask(within)
+		cancel()
+		rest := jobsRest
+		if answered {
+			rest = max(rest, 10*time.Since(began))
+		}
+		if n.Source = source; tell(n) != nil {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(rest):
+		}
+	}
+}

@@ -1,0 +1,29 @@
+import { advice } from "./advice.js";
+import { get, h, patch } from "./dom.js";
+import { facts, stateCell } from "./jobs.js";
+import { chart, runRows } from "./runs.js";
+import { count, duration } from "./words.js";
+export function showHistory(live, table) {
+    const history = live.history;
+    const runs = history?.runs ?? [];
+    patch(get("#job"), h("section", { id: "job", class: "listing", "aria-label": "The chosen job" }, ...summary(live)));
+    patch(get("#durations"), h("figure", { id: "durations" }, ...chart(runs)));
+    const doubt = history?.incomplete ? `${history.job ? "Runs may be missing" : "The runs cannot be shown"}: ${history.incomplete}.` : "";
+    table.show(runRows(runs), [], history ? doubt : "Loading");
+}
+function summary(live) {
+    const { history } = live;
+    const job = history?.job;
+    const title = h("h2", {}, job?.name ?? live.job);
+    if (!job) {
+        return [h("div", { class: "title" }, title), h("p", { class: "note" }, history && !history.incomplete ? "No job has this name." : "")];
+    }
+    const { digest, exhausted = [] } = history;
+    const missed = job.missed && job.last_missed ? `${count(job.missed, "run")}, the last ${duration(live.age(job.last_missed))} ago` : "";
+    const all = [...facts(job, digest, live), { title: "Missed", text: missed }, { title: "Keys without attempts left", text: exhausted.join(", ") }];
+    return [
+        h("div", { class: "title" }, title, h("p", {}, ...stateCell(job, digest, live))),
+        ...advice([digest.what ?? "", ...(digest.warnings ?? [])].filter(Boolean), digest.steps ?? []),
+        h("dl", {}, ...all.flatMap((f) => f.text ? [h("div", {}, h("dt", {}, f.title), h("dd", {}, f.text))] : [])),
+    ];
+}

@@ -1,0 +1,61 @@
+import { advice } from "./advice.js";
+import { h } from "./dom.js";
+import { jobAddress } from "./live.js";
+import { badge } from "./rows.js";
+import { count, duration } from "./words.js";
+const tones = { hung: "bad", failed: "bad", overdue: "bad", unknown: "warn", paused: "plain", running: "busy", ok: "good" };
+const states = Object.keys(tones);
+export function jobRows(live) {
+    const rank = (job) => 2 * states.indexOf(job.state) + (job.missed ? 0 : 1);
+    return [...(live.jobs?.jobs ?? [])].sort((a, b) => rank(a) - rank(b)).map((job) => {
+        const digest = live.digest(job.name);
+        return {
+            name: job.name,
+            words: [`is:${job.state}`, job.missed && "missed", job.schedule, job.success?.by, job.failure?.by, job.running?.by].filter(Boolean).join(" "),
+            head: () => [h("a", { href: `#${jobAddress(job.name)}`, "data-job": job.name, title: job.name }, job.name)],
+            cells: () => [stateCell(job, digest, live), ...facts(job, digest, live).map(factCell)],
+            below: () => advice(remarks(job, digest), digest.steps ?? []),
+        };
+    });
+}
+export function stateFilters(jobs, filter) {
+    return states.flatMap((state) => {
+        const [n, word] = [jobs.filter((job) => job.state === state).length, `is:${state}`];
+        return n === 0 ? [] : [h("button", { type: "button", class: `chip ${tones[state]}`, "data-filter": word, "aria-pressed": String(filter.includes(word)) }, `${n} ${state}`)];
+    });
+}
+export function stateCell(job, digest, live) {
+    const detail = [
+        job.running && `${job.state === "running" || job.state === "hung" ? "for" : "running"} ${duration(live.age(job.running.at))} on ${digest.running_on}`,
+        job.state === "overdue" && job.due && `${duration(live.age(job.due))} late`,
+        job.missed && `${count(job.missed, "run")} missed`,
+    ].find(Boolean) || "";
+    return [badge(job.pause?.overlong ? "warn" : tones[job.state] ?? "warn", job.state), h("span", { class: "dim", title: detail }, detail)];
+}
+export function facts(job, digest, live) {
+    const ago = (time) => `${duration(live.age(time))} ago`;
+    const { failure, success, schedule } = job;
+    const failed = failure && [
+        `${digest.failure_end ? ago(digest.failure_end) : `began ${ago(failure.at)}`} on ${digest.failed_on}`,
+        failure.exit_code ? `exit code ${failure.exit_code}` : failure.error,
+        failure.count > 1 && `${failure.count} in a row`,
+    ].filter(Boolean).join(", ");
+    return [
+        { title: "Last failure", text: failed ?? "", main: job.failing },
+        { title: "Last success", text: success ? `${duration(live.age(success.at) - success.took / 1e9)} ago on ${digest.succeeded_on}` : "", main: !job.failing },
+        { title: "Schedule", text: schedule ? `${job.cron ? "" : "every "}${schedule}` : "" },
+        { title: "Next run", text: digest.next ? `in ${duration(-live.age(digest.next))}` : "" },
+    ];
+}
+function factCell({ text, main }) {
+    return [h("span", { class: main && text ? "main" : "dim", title: text }, text || "–")];
+}
+function remarks(job, digest) {
+    const exhausted = job.exhausted_keys ? `${count(job.exhausted_keys, "key has", "keys have")} no attempts left.` : "";
+    return [
+        digest.pause ? `Paused ${digest.pause}` : "",
+        job.unknown ? "A run may still be going on, and some peers do not answer." : "",
+        exhausted || (job.attempts && job.attempts_used ? `${job.attempts_used} of ${count(job.attempts, "attempt")} used.` : ""),
+        ...(digest.warnings ?? []),
+    ].filter(Boolean);
+}

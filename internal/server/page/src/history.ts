@@ -1,0 +1,34 @@
+import { advice } from "./advice.js";
+import { get, h, patch } from "./dom.js";
+import { type Fact, facts, stateCell } from "./jobs.js";
+import type { Live } from "./live.js";
+import { chart, runRows } from "./runs.js";
+import type { Table } from "./table.js";
+import { count, duration } from "./words.js";
+
+// showHistory draws the chosen job: what has happened, what to do, and its runs.
+export function showHistory(live: Live, table: Table): void {
+  const history = live.history;
+  const runs = history?.runs ?? [];
+  patch(get("#job"), h("section", { id: "job", class: "listing", "aria-label": "The chosen job" }, ...summary(live)));
+  patch(get("#durations"), h("figure", { id: "durations" }, ...chart(runs)));
+  const doubt = history?.incomplete ? `${history.job ? "Runs may be missing" : "The runs cannot be shown"}: ${history.incomplete}.` : "";
+  table.show(runRows(runs), [], history ? doubt : "Loading");
+}
+
+function summary(live: Live): Node[] {
+  const { history } = live;
+  const job = history?.job;
+  const title = h("h2", {}, job?.name ?? live.job);
+  if (!job) {
+    return [h("div", { class: "title" }, title), h("p", { class: "note" }, history && !history.incomplete ? "No job has this name." : "")];
+  }
+  const { digest, exhausted = [] } = history;
+  const missed = job.missed && job.last_missed ? `${count(job.missed, "run")}, the last ${duration(live.age(job.last_missed))} ago` : "";
+  const all = [...facts(job, digest, live), { title: "Missed", text: missed }, { title: "Keys without attempts left", text: exhausted.join(", ") }];
+  return [
+    h("div", { class: "title" }, title, h("p", {}, ...stateCell(job, digest, live))),
+    ...advice([digest.what ?? "", ...(digest.warnings ?? [])].filter(Boolean), digest.steps ?? []),
+    h("dl", {}, ...all.flatMap((f: Fact): Node[] => f.text ? [h("div", {}, h("dt", {}, f.title), h("dd", {}, f.text))] : [])),
+  ];
+}

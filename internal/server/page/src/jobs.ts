@@ -1,0 +1,81 @@
+import { advice } from "./advice.js";
+import type { Digest, Job, JobState } from "./cluster.js";
+import { h } from "./dom.js";
+import { jobAddress, type Live } from "./live.js";
+import { badge } from "./rows.js";
+import type { Cell, Row } from "./table.js";
+import { count, duration } from "./words.js";
+
+// The states are in the order in which an operator should see them.
+const tones: Record<JobState, string> = { hung: "bad", failed: "bad", overdue: "bad", unknown: "warn", paused: "plain", running: "busy", ok: "good" };
+const states = Object.keys(tones) as JobState[];
+
+// jobRows has a line for each job, the most urgent first.
+export function jobRows(live: Live): Row[] {
+  const rank = (job: Job): number => 2 * states.indexOf(job.state) + (job.missed ? 0 : 1);
+  return [...(live.jobs?.jobs ?? [])].sort((a: Job, b: Job): number => rank(a) - rank(b)).map((job: Job): Row => {
+    const digest = live.digest(job.name);
+    return {
+      name: job.name,
+      words: [`is:${job.state}`, job.missed && "missed", job.schedule, job.success?.by, job.failure?.by, job.running?.by].filter(Boolean).join(" "),
+      head: (): Cell => [h("a", { href: `#${jobAddress(job.name)}`, "data-job": job.name, title: job.name }, job.name)],
+      cells: (): Cell[] => [stateCell(job, digest, live), ...facts(job, digest, live).map(factCell)],
+      below: (): Cell => advice(remarks(job, digest), digest.steps ?? []),
+    };
+  });
+}
+
+// stateFilters counts the jobs in each state, on buttons that set the filter.
+export function stateFilters(jobs: Job[], filter: string[]): Node[] {
+  return states.flatMap((state: JobState): Node[] => {
+    const [n, word] = [jobs.filter((job: Job): boolean => job.state === state).length, `is:${state}`];
+    return n === 0 ? [] : [h("button", { type: "button", class: `chip ${tones[state]}`, "data-filter": word, "aria-pressed": String(filter.includes(word)) }, `${n} ${state}`)];
+  });
+}
+
+export function stateCell(job: Job, digest: Digest, live: Live): Cell {
+  const detail = [
+    job.running && `${job.state === "running" || job.state === "hung" ? "for" : "running"} ${duration(live.age(job.running.at))} on ${digest.running_on}`,
+    job.state === "overdue" && job.due && `${duration(live.age(job.due))} late`,
+    job.missed && `${count(job.missed, "run")} missed`,
+  ].find(Boolean) || "";
+  return [badge(job.pause?.overlong ? "warn" : tones[job.state] ?? "warn", job.state), h("span", { class: "dim", title: detail }, detail)];
+}
+
+// Fact is a column of a job. The main one says how the latest run has ended.
+export interface Fact {
+  title: string;
+  text: string;
+  main?: boolean;
+}
+
+export function facts(job: Job, digest: Digest, live: Live): Fact[] {
+  const ago = (time: string): string => `${duration(live.age(time))} ago`;
+  const { failure, success, schedule } = job;
+  const failed = failure && [
+    `${digest.failure_end ? ago(digest.failure_end) : `began ${ago(failure.at)}`} on ${digest.failed_on}`,
+    failure.exit_code ? `exit code ${failure.exit_code}` : failure.error,
+    failure.count > 1 && `${failure.count} in a row`,
+  ].filter(Boolean).join(", ");
+  return [
+    { title: "Last failure", text: failed ?? "", main: job.failing },
+    { title: "Last success", text: success ? `${duration(live.age(success.at) - success.took / 1e9)} ago on ${digest.succeeded_on}` : "", main: !job.failing },
+    { title: "Schedule", text: schedule ? `${job.cron ? "" : "every "}${schedule}` : "" },
+    { title: "Next run", text: digest.next ? `in ${duration(-live.age(digest.next))}` : "" },
+  ];
+}
+
+function factCell({ text, main }: Fact): Cell {
+  return [h("span", { class: main && text ? "main" : "dim", title: text }, text || "–")];
+}
+
+// remarks returns what no column says.
+function remarks(job: Job, digest: Digest): string[] {
+  const exhausted = job.exhausted_keys ? `${count(job.exhausted_keys, "key has", "keys have")} no attempts left.` : "";
+  return [
+    digest.pause ? `Paused ${digest.pause}` : "",
+    job.unknown ? "A run may still be going on, and some peers do not answer." : "",
+    exhausted || (job.attempts && job.attempts_used ? `${job.attempts_used} of ${count(job.attempts, "attempt")} used.` : ""),
+    ...(digest.warnings ?? []),
+  ].filter(Boolean);
+}
