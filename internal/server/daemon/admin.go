@@ -116,12 +116,13 @@ func (all observers) Observe(e conch.Event) {
 // serves no profiles, because they would let other users slow the peer down.
 func (a *admin) pin(programs *service.Server, dir string, logger *slog.Logger) {
 	if door, ok := programs.Door(logger); ok && a != nil {
+		door.Anyone, door.Plain = true, true
+		a.listener = inbound.Secure(a.listener, door)
 		if info, err := join.Inspect(dir); err == nil && !info.IssuesCredentials() && !a.exposed {
 			a.profiles = nil
 			return
 		}
-		door.Anyone, door.Plain = true, true
-		a.listener, a.secure, a.pinned, a.exposed = inbound.Secure(a.listener, door), true, true, false
+		a.secure, a.pinned, a.exposed = true, true, false
 	}
 }
 

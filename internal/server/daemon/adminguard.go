@@ -72,6 +72,9 @@ func (a *admin) check(r *http.Request, do rules.Action) error {
 	if a.pinned && who.Anonymous() {
 		return fmt.Errorf("%s needs https and a client certificate: get one with conch invite --client NAME --rights see --pem", r.URL.Path)
 	}
+	if !a.secure && r.TLS != nil {
+		return fmt.Errorf("this local cluster has no credentials: open %s with http instead of https", r.URL.Path)
+	}
 	if err := service.CheckMember(env.Open(a.peer), who, inForce); err != nil {
 		return err
 	}
