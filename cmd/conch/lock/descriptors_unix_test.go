@@ -53,7 +53,7 @@ func TestDescriptorsUsedUp(t *testing.T) {
 		t.Fatalf("the peer says %q", line)
 	}
 	// This process has had its share.
-	if _, err := client.Dial(t.Context(), client.Config{Addr: "unix:" + socket}); !errors.Is(err, client.ErrTooMany) || errors.Is(err, client.ErrNoPeer) {
+	if _, err := client.Dial(t.Context(), client.Config{Addr: "unix:" + socket}); !errors.Is(err, client.ErrTooMany) || !errors.Is(err, client.ErrNoPeer) {
 		t.Errorf("one more connection: %v", err)
 	}
 	for range 20 { // over connections that are there
