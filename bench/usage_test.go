@@ -26,7 +26,10 @@ type cost struct {
 }
 
 // Counts say what has become of the holds of a child process. Held includes those that were lost later.
-type Counts struct{ Held, Lost, Entries, Failed, Handshakes int64 }
+type Counts struct {
+	Held, Lost, Entries, Failed, Handshakes int64
+	FirstDeadline                           time.Time // A total has none.
+}
 
 // The commands of answerCommands.
 const (
@@ -103,7 +106,7 @@ func (c crew) total(b *testing.B) (sum cost) {
 	b.Helper()
 	for _, one := range c.ask(b, askCost) {
 		sum.CPU += one.CPU
-		sum.Counts = Counts{sum.Held + one.Held, sum.Lost + one.Lost, sum.Entries + one.Entries, sum.Failed + one.Failed, sum.Handshakes + one.Handshakes}
+		sum.Counts = Counts{sum.Held + one.Held, sum.Lost + one.Lost, sum.Entries + one.Entries, sum.Failed + one.Failed, sum.Handshakes + one.Handshakes, time.Time{}}
 	}
 	return sum
 }
