@@ -91,13 +91,19 @@ func (a audited) steerReserved(ctx context.Context, lock string, h view.Holder, 
 		_, err := a.Tell(ctx, h, lock, d)
 		return h, err
 	}
+	meansHolder := d.Token == 0 || uint64(d.Token) == h.Token
 	d.Token = algo.Token(r.Token)
 	change := reservation.Change{Action: reservation.Close, Selector: reservation.Selector{Token: d.Token}, Ended: d.Forced()}
 	done := "the reservation is closed"
 	if d.Now {
 		change.Action, done, r.Until = reservation.Remove, "the reservation is removed at once", time.Now()
 	}
-	if err := a.records.Reserve(ctx, lock, h, change); err != nil {
+	if err := a.records.Reserve(ctx, lock, h, change); errors.Is(err, fault.ErrNotReserved) && meansHolder {
+		// The view has shown a write that has failed, and the holder is a plain one.
+		h.Reservation = nil
+		_, err = a.Tell(ctx, h, lock, d)
+		return h, err
+	} else if err != nil {
 		return h, err
 	}
 	logged := a.audit.End(done, ending(lock, d))

@@ -58,6 +58,8 @@ type PeerHold interface {
 	// RecordToken returns the token with which the hold's notes and runs are recorded. That is the token of
 	// the reservation for a visit under one, and otherwise the hold's own.
 	RecordToken() algo.Token
+	// IsStep reports whether the hold has passed the gate under its owner's reservation.
+	IsStep() bool
 	// Since returns when the hold began.
 	Since() time.Time
 	// Until returns the deadline by the peer's clock, or algo.Never.
@@ -79,6 +81,7 @@ type Move struct {
 	algo.Ticket
 	Lowest  algo.Token // See Hold.
 	Since   time.Time  // See PeerHold.
+	Step    bool       // See PeerHold.IsStep.
 	Renewed func()     // See PeerHold.Ticket.
 	// Accepted returns a channel that is closed when the program is known to have accepted a lease
 	// from this peer. It is nil if the program is in this process.

@@ -99,6 +99,10 @@ func (c Change) renew(stored *Reservation, w Writer) (*Reservation, error) {
 	if err := c.open(stored); err != nil {
 		return nil, err
 	}
+	// A failed Begin can turn up during a plain hold. A renewal there would give the lock a second holder.
+	if w.Claim.Purpose == Plain {
+		return nil, fault.ErrNotReserved
+	}
 	if !w.Claim.Visits() {
 		c.Length = max(c.Length, stored.Length)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/hold/quota"
+	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/rpc/fault"
@@ -137,12 +138,23 @@ func (c *caller) judge(ctx context.Context, h *node.Hold) (*node.Hold, error) {
 	if err == nil && r == nil && c.Claim.Purpose == reservation.ToBegin {
 		err = c.takeRoom(ctx, h)
 	}
+	if errors.Is(err, fault.ErrNotReserved) && c.Claim.Visits() && c.node.Reserves() {
+		outrankFailedWrites(ctx, h)
+	}
 	if err != nil {
 		_ = h.Release() // The caller has never seen the hold.
 		return nil, err
 	}
 	h.Admit(r)
 	return h, nil
+}
+
+// outrankFailedWrites writes the memo back unchanged. A Begin that has failed may be on one voter's disk,
+// and could otherwise turn up after its owner was told that there is nothing to release.
+func outrankFailedWrites(ctx context.Context, h *node.Hold) {
+	ctx, cancel := context.WithTimeout(ctx, h.TTL())
+	defer cancel()
+	_ = h.Remember(ctx, func(*memo.Memo) error { return nil }) // The owner must hear the answer in any case.
 }
 
 // errUnread means that the confirmed memo could not be read in this hold.

@@ -34,6 +34,7 @@ func TestMistakes(t *testing.T) {
 		{"L1 ADMIT tells the gate nothing", ".", "ReadersWait", relay + "/Holder.enterAdmitted", "unlessEmpty(*s.memo)", "nil"},
 		{"L2 a visit makes two changes", ".", "LateReleaseFreesNothing", "../node/Hold.mayReserve", "h.claimed.change != c", "false"},
 		{"L4 a renewal within a step shortens", ".", "CallsInsideAStep", rules + "/Change.renew", "max(", "min("},
+		{"L4 a plain hold renews", ".", "FailedBeginIsNotRenewedInAPlainHold", rules + "/Change.renew", "w.Claim.Purpose == Plain", "false"},
 		{"L6 a restart forgets the timers", ".", "RestartsEndNoReservation", "../node/Start", "n.timeMemo(&setup.Memos[i])", "_ = i"},
 		{"L10 a reservation begins without the mark", ".", "NoReservationWithoutTheMark", "../node/Hold.mayReserve", "c.Action == reservation.Begin", "false"},
 		{"L12 a result does not wait", ".", "JobRidesOutAnOutage", "../../../Hold.record", "h.run.outlasts", "false"},

@@ -120,7 +120,9 @@ func TestPauseUnderALease(t *testing.T) {
 		h, next := c.lock(at("d"), lease, conch.Once("first")), make(chan error, 1)
 		waiter := at("c")
 		go func() { _, err := waiter.Lock(c.t.Context(), lease, conch.Once("second")); next <- err }()
-		_, err := c.Client("b").EndAnyHold(c.soon(), "x", operator)
+		_, err := c.Client("b").StorePause(c.soon(), "x", conch.Pausing{}, operator)
+		c.want(err, nil)
+		_, err = c.Client("b").EndAnyHold(c.soon(), "x", operator)
 		c.want(err, nil)
 		// A closed reservation still takes a pause and a result.
 		_, err = c.Client("b").PauseJob(c.soon(), "x", h.Token(), 0, operator)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -37,6 +38,9 @@ func (n *Node) Resume(ctx context.Context, name string, m locker.Move, r locker.
 	}}
 	h := &w.hold
 	h.carried.issued = w.granted
+	if m.Step {
+		h.claimed = &claimed{Claim: reservation.Claim{Purpose: reservation.ToStep}}
+	}
 	n.guard.Init(&h.Lease, h, r.News)
 	select {
 	case n.resumeSlots <- struct{}{}:

@@ -57,6 +57,9 @@ func (h *Hold) Admit(under *reservation.Reservation) {
 	}
 }
 
+// IsStep implements locker.PeerHold.
+func (h *Hold) IsStep() bool { return h.claim().Purpose == reservation.ToStep }
+
 // RecordToken implements locker.PeerHold.
 func (h *Hold) RecordToken() algo.Token {
 	if h.claimed == nil {

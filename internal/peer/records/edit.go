@@ -155,12 +155,14 @@ func (c *Cluster) atHolder(ctx context.Context, e Edit) (Result, error) {
 		}
 		switch i := slices.IndexFunc(holders, func(h view.Holder) bool { return algo.Token(h.Token) == e.Token }); {
 		case i >= 0 && holders[i].IsReservation():
-			return c.editReserved(ctx, e)
+			if r, err := c.editReserved(ctx, e); !errors.Is(err, ErrLookAgain) {
+				return r, err
+			}
 		case i >= 0 && !holders[i].Silent:
 			return c.store(algo.PeerName(holders[i].Peer)).Edit(ctx, e)
 		case i >= 0 || l.Lent != nil || v.Incomplete != "":
 			return Result{}, fault.ErrSilent
-		case look == looks:
+		case look >= looks:
 			return Result{}, fault.Errorf(fault.ErrNotHeld, "nobody holds it with token %d", e.Token)
 		}
 		select {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
@@ -67,10 +68,15 @@ func (c *Cluster) editReserved(ctx context.Context, e Edit) (r Result, err error
 	return r, err
 }
 
+// ErrLookAgain means that a visit has waited for so long that a step may have begun. Nothing was changed.
+var ErrLookAgain = errors.New("the holder may have changed")
+
 // visit calls f in a visit under the reservation with a token (L11).
 func (c *Cluster) visit(ctx context.Context, lock string, token algo.Token, f func(locker.PeerHold) error) error {
 	claim := reservation.Claim{Purpose: reservation.ToVisit, Selector: reservation.Selector{Token: token}}
-	h, err := c.Locks.Acquire(ctx, lock, locker.Request{Claim: claim})
+	waiting, cancel := context.WithTimeoutCause(ctx, max(time.Second, time.Duration(c.Node.TTL())/2), ErrLookAgain)
+	defer cancel()
+	h, err := c.Locks.Acquire(waiting, lock, locker.Request{Claim: claim})
 	if errors.Is(err, fault.ErrNotReserved) {
 		return fault.Errorf(fault.ErrNotHeld, "nobody holds it with token %d", token)
 	} else if err != nil {

@@ -14,7 +14,8 @@ import (
 // Peers of later versions must be able to read it, so fields are only ever added.
 //
 // Nothing signs it. The voters vouch for the term, the token, the share and the key. The
-// other fields only make for better errors and views, or go back to the same program.
+// other fields only make for better errors and views, or go back to the same program. A holder that
+// forges Step can only admit an owner beside itself.
 type ticket struct {
 	Cluster     string           `json:"cluster"`
 	Lock        string           `json:"lock"`
@@ -27,6 +28,7 @@ type ticket struct {
 	Key         uint64           `json:"key"`
 	Lowest      algo.Token       `json:"lowest"`
 	Since       int64            `json:"since"` // The hold began then, in Unix milliseconds.
+	Step        bool             `json:"step,omitempty"`
 }
 
 const ticketPrefix = "conch-ticket-"
@@ -34,7 +36,7 @@ const ticketPrefix = "conch-ticket-"
 func newTicket(cluster, lock string, m locker.Move) ticket {
 	return ticket{
 		Cluster: cluster, Lock: lock, Time: m.Term.Time, Peer: m.Term.Peer, Incarnation: m.Term.Incarnation,
-		Token: m.Number, Take: m.Share.Take, Of: m.Share.Of, Key: m.Key, Lowest: m.Lowest, Since: m.Since.UnixMilli(),
+		Token: m.Number, Take: m.Share.Take, Of: m.Share.Of, Key: m.Key, Lowest: m.Lowest, Since: m.Since.UnixMilli(), Step: m.Step,
 	}
 }
 
@@ -75,6 +77,7 @@ func (t ticket) move(number uint64, share algo.Share) *locker.Move {
 	return &locker.Move{
 		Ticket: algo.Ticket{Term: term, Number: t.Token, Share: share, Key: t.Key, Move: number},
 		Lowest: t.Lowest,
+		Step:   t.Step,
 		Since:  time.UnixMilli(min(max(t.Since, 0), time.Now().UnixMilli())),
 	}
 }

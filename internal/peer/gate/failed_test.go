@@ -1,0 +1,84 @@
+package gate_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/sys/env"
+)
+
+// failBegin leaves a Begin that has failed on the disk of a alone, and a down.
+func (c cluster) failBegin() {
+	c.want(env.Open(c.Peer("a")).AllowReservations(c.soon(), "x", 0, false), nil)
+	pass(3 * ttl)
+	v := c.visit(reservation.ToBegin)
+	c.Cut("a")
+	c.want(v.Reserve(c.within(time.Second), change(reservation.Begin)), context.DeadlineExceeded)
+	c.Crash("a")
+	c.Heal()
+	pass(3 * ttl)
+}
+
+func TestFailedBeginIsNotRenewedInAPlainHold(t *testing.T) {
+	run(t, func(c cluster) {
+		c.failBegin()
+		h := c.lock(c.Client("b,c").Mutex("x"))
+		c.Restart("a")
+		pass(3 * ttl)
+		c.Crash("b") // The hold moves to c, which reads the memo anew.
+		pass(3 * ttl)
+		c.want(c.at("c").Reservation("build").Acquire(c.soon(), time.Hour), context.DeadlineExceeded)
+		c.want(h.Unlock(), nil)
+	})
+}
+
+func TestFailedBeginShieldsNoPlainHold(t *testing.T) {
+	run(t, func(c cluster) {
+		c.failBegin()
+		h := c.lock(c.at("b"))
+		c.Restart("a")
+		pass(3 * ttl)
+		_, err := c.Peer("c").EndAnyHold(c.soon(), "x", operator)
+		c.want(err, nil)
+		c.want(h.Unlock(), conch.ErrLost)
+	})
+}
+
+func TestReleaseOutranksAFailedBegin(t *testing.T) {
+	run(t, func(c cluster) {
+		c.failBegin()
+		c.releases(c.at("b").Reservation("build"), false)
+		c.Restart("a")
+		pass(3 * ttl)
+		c.tries(c.at("a"), nil)
+	})
+}
+
+func TestForceFindsAStepThatBeginsMeanwhile(t *testing.T) {
+	run(t, func(c cluster) {
+		c.want(c.at("a").Reservation("build").Acquire(c.soon(), time.Hour), nil)
+		v := c.visit(reservation.ToVisit)
+		step := c.rival(c.at("b"), conch.WithOwner("build"))
+		time.AfterFunc(time.Second, func() { _ = v.Release() })
+		_, err := c.Peer("c").EndAnyHold(c.soon(), "x", operator)
+		c.want(err, nil)
+		c.want(c.enters(step, ttl).Unlock(), conch.ErrLost)
+	})
+}
+
+func TestMovedStepStaysAStep(t *testing.T) {
+	run(t, func(c cluster) {
+		r := c.at("a").Reservation("build")
+		c.want(r.Acquire(c.soon(), time.Hour), nil)
+		step := c.lock(c.Client("b,c").Mutex("x"), conch.WithOwner("build"))
+		pass(ttl)
+		c.Crash("b")
+		pass(3 * ttl)
+		c.want(step.Downgrade(), conch.ErrNotShared)
+		c.want(errors.Join(r.Renew(c.soon(), time.Hour), step.Unlock()), nil)
+	})
+}
