@@ -47,7 +47,7 @@ var recordMistakes = []struct{ what, tests, in, old, new string }{
 	{"a pause waits behind the starts", "PauseOvertakes", "../peer/records/Cluster.throughHolder", `h.Share == ""`, "false"},
 	{"a pause does not wait for the run", "PauseOvertakes", "../peer/records/Cluster.pause", "r.Held && e.NoWait", "r.Held"},
 	{"a pause that has failed counts as stored", "StorePause", "../peer/records/Cluster.pause", "err == nil || !first.Held", "err == nil"},
-	{"a run that nobody sees is running", "JobThatDies", "../peer/records/listing.running", "l.markUnknown(lock)", ""},
+	{"a run that nobody sees is running", "JobThatDies", "../peer/records/listing.running", "hidden || seen.Holder != nil && seen.Holder.Silent", "false"},
 	{"a paused job is pruned", "PruneJobs", "../jobs/memo/Memo.Idle", "m.pause(now) != nil ||", ""},
 	{"a backup need not be complete", "JobsAreListed", "../peer/records/scan.advance", "!s.Node.Covers(pages)", "false"},
 	{"a voter's own memos are the newest", "JobsAreListed", "../peer/records/scan.page", "return m.Number > newest[m.Lock].Number }", "return newest[m.Lock].Number == 0 && false }"},
