@@ -69,6 +69,8 @@ func byName(mutexes []*Mutex) (list []*Mutex, err error) {
 			continue
 		}
 		switch a, b := list[last].share(), m.share(); {
+		case list[last].settings(nil).reserves() || m.settings(nil).reserves():
+			return nil, lockError(m.Name(), errors.New("it is named twice, and has a long lease or an owner: name it once"))
 		case a.Whole() || a.Of == b.Of && a.Take >= b.Take:
 		case b.Whole() || a.Of == b.Of:
 			list[last] = sharing(list[last], b, nil)

@@ -34,12 +34,13 @@ type run struct {
 	began      time.Time // by this machine's clock, while At is by the cluster's
 	warn       func(string)
 	unfinished bool
+	tries      bool // Its start must not wait for the end of an outage.
 	outlasts   bool // It has a long lease, so its result waits for the end of an outage.
 	completed  atomic.Bool
 }
 
 func newRun(lock string, o *settings) *run {
-	r := &run{warn: o.warn, outlasts: o.lease != nil}
+	r := &run{warn: o.warn, tries: o.Try, outlasts: o.lease != nil}
 	r.Run = memo.Run{Key: o.key, By: o.Label, Program: o.program}
 	r.Schedule, r.Started, r.Grace = o.schedule, o.started, DefaultGrace
 	r.Rerun, r.Force = o.rerun, o.force
@@ -158,6 +159,11 @@ func (h *Hold) begin(ctx context.Context) error {
 	r := h.run
 	if r == nil {
 		return nil
+	}
+	if r.tries && r.outlasts {
+		var cancel context.CancelFunc
+		ctx, cancel = bounded(ctx, recordTime)
+		defer cancel()
 	}
 	r.began = time.Now()
 	start := r.Start

@@ -69,6 +69,13 @@ func TestReservationsInALocalCluster(t *testing.T) {
 	m.says(exit.Lost, "conch renew x --for 1h --owner $(cat owner)", "it is gone")
 	m.says(0, advice+"conch lock x --try -- true", "The lock is free.")
 
+	hold := m.start("exec conch hold h --lease 1h --max-time 1ms")
+	hold.Await(`"lost"`)
+	m.run(exit.NotAcquired, "conch lock h --wait 2s -- true") // The program is slow to stop.
+	_ = hold.In.Close()
+	hold.Exits(exit.TimedOut)
+	m.run(0, "conch lock h --try -- true")
+
 	forced, plain := m.start("exec conch lock y -c 'echo in; exec cat'"), m.start("exec conch lock z -c 'echo in; exec cat'")
 	forced.Expect("in")
 	plain.Expect("in")

@@ -25,6 +25,7 @@ class Rule(Enum):
     COUNT_FROM_BEFORE = "an owner counts from before its call"
     FAILURE_MAY_SHORTEN = "an owner expects that a failed call has shortened its time"
     RENEW_OWN = "a renewal needs the owner's reservation"
+    RENEW_IN_OWN_HOLD = "a renewal needs a visit or a step of its owner"
     WHOLE_LENGTH = "a voter waits for the whole length"
     COMPARE_NONCE = "an expiry compares the nonce"
     STOP_FIRST = "an owner stops believing before it releases"
@@ -197,6 +198,10 @@ class Model:
             yield "a read confirms", s._replace(memos=s.memos[k:])
         if None in s.memos:  # The gate trusts an unconfirmed memo without a reservation.
             yield "a plain caller enters", s.entered(None)
+            found = s.memos[-1]  # A plain hold that moves reads the memo anew.
+            if found and not found.closed and not self.keeps(Rule.RENEW_IN_OWN_HOLD):
+                renewed = s.with_owner(found.owner, Owner(found.length, begun=True))
+                yield "an owner renews within a plain hold", renewed.entered(None)
         m = s.memos[0]
         for i in range(len(s.owners)):
             if (m is None or m.owner == i) and not (s.call and s.call.owner == i):

@@ -20,7 +20,9 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/label"
+	"github.com/conchlock/conch/internal/text/age"
 	"github.com/conchlock/conch/internal/text/plain"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Hold returns conch hold.
@@ -62,6 +64,8 @@ const (
 	// stopTime is how long conch hold waits for its program to close the input after a loss, and
 	// for an output that is blocked.
 	stopTime = time.Second
+	// longStopTime is that wait with a long lease, which would keep the lock taken for much longer.
+	longStopTime = time.Minute
 )
 
 var (
@@ -116,9 +120,16 @@ func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
 	}
 	ended = o.reportLoss(hold, ended)
 	// The program may still be at work, so without its consent the lease has to run out.
-	if in.consents(hold.Deadline()) {
+	patience := stopTime
+	if o.reserve.lease != 0 {
+		patience = longStopTime
+	}
+	if in.consents(hold.Deadline(), patience) {
 		_ = hold.Unlock() // The loss is reported already.
 		from.Close()
+	} else if left := time.Until(hold.Deadline()); left > longStopTime && o.reserve.lease != 0 {
+		o.say(fmt.Sprintf("standard input is still open, so lock %q stays reserved for %s; when the work has stopped: conch unlock --force %s --now --token %d --reason TEXT",
+			name, age.Format(left), words.ForShell(name), hold.Token()))
 	}
 	return ended
 }
@@ -260,7 +271,7 @@ func watchInput(from io.Reader) *programInput {
 // consents waits briefly for the program to close the input, and reports whether it has. It returns
 // before the deadline of the lease, for a program that only watches whether conch hold still runs.
 // A terminal has no program behind it.
-func (in *programInput) consents(deadline time.Time) bool {
+func (in *programInput) consents(deadline time.Time, patience time.Duration) bool {
 	if in.terminal {
 		return true
 	}
@@ -268,7 +279,7 @@ func (in *programInput) consents(deadline time.Time) bool {
 	select {
 	case <-in.closed.Done():
 		return true
-	case <-time.After(min(stopTime, time.Until(deadline)/2)):
+	case <-time.After(min(patience, time.Until(deadline)/2)):
 		return false
 	}
 }

@@ -45,14 +45,17 @@ type Agent struct {
 	clock func() algo.Instant
 	label string
 
-	mu       sync.Mutex
-	holds    map[*hold]bool // nil after Close
-	renewals sync.WaitGroup
+	mu     sync.Mutex // It keeps holds from beginning during Close.
+	closed context.Context
+	close  context.CancelCauseFunc
+	holds  sync.WaitGroup
 }
 
 // NewAgent returns the agent of a source, given the source's clock and its default label.
 func NewAgent(from Source, clock func() algo.Instant, label string) *Agent {
-	return &Agent{from: from, clock: clock, label: label, holds: make(map[*hold]bool)}
+	a := &Agent{from: from, clock: clock, label: label}
+	a.closed, a.close = context.WithCancelCause(context.Background())
+	return a
 }
 
 // NewOwner returns a random name that is never shown.
@@ -86,9 +89,13 @@ func limit(ctx context.Context, try bool) (context.Context, context.CancelFunc) 
 	return ctx, func() {}
 }
 
+func newRetry() backoff.Backoff {
+	return backoff.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
+}
+
 // visit calls f in a visit, and again in a new one whenever the visit is lost before f has succeeded.
 func (o Owner) visit(ctx context.Context, r locker.Request, f func(locker.Visit) error) error {
-	for retry := (backoff.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; retry.Wait(ctx) {
+	for retry := newRetry(); ; retry.Wait(ctx) {
 		h, err := o.from.Acquire(ctx, o.Lock, r)
 		if err != nil {
 			return err
@@ -129,20 +136,15 @@ const (
 func (o Owner) removeWithin(limit time.Duration) (had bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+	ctx, stop := backoff.Linger(ctx, o.closed, closeTime)
+	defer stop()
 	return o.remove(ctx)
 }
 
 // Close ends all long leases with a cause, and tries to free their locks. Detached locks stay.
 func (a *Agent) Close(cause error) {
 	a.mu.Lock()
-	holds := a.holds
-	a.holds = nil
+	a.close(cause)
 	a.mu.Unlock()
-	var all sync.WaitGroup
-	for h := range holds {
-		h.End(cause)
-		all.Go(func() { _ = h.release(closeTime) })
-	}
-	all.Wait()
-	a.renewals.Wait()
+	a.holds.Wait()
 }

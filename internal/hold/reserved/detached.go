@@ -2,11 +2,13 @@ package reserved
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 // Acquire waits for the lock and reserves it (L2). It succeeds at once if the owner has the lock.
@@ -16,11 +18,10 @@ func (o Owner) Acquire(ctx context.Context, r locker.Request, length time.Durati
 	}
 	ctx, cancel := limit(ctx, r.Try)
 	defer cancel()
-	if o.inStep(ctx, o.change(reservation.Renew, length)) {
-		return nil
-	}
-	return o.visit(ctx, o.request(r, reservation.ToBegin), func(v locker.Visit) error {
-		return v.Reserve(ctx, o.change(reservation.Begin, length))
+	return o.either(ctx, o.change(reservation.Renew, length), func(ctx context.Context) error {
+		return o.visit(ctx, o.request(r, reservation.ToBegin), func(v locker.Visit) error {
+			return v.Reserve(ctx, o.change(reservation.Begin, length))
+		})
 	})
 }
 
@@ -50,22 +51,30 @@ func (o Owner) Step(ctx context.Context, r locker.Request) (locker.Hold, error) 
 	return o.from.Acquire(ctx, o.Lock, o.request(r, reservation.ToStep))
 }
 
-// stepCheck is how long a visit may wait before the owner looks for a running step again.
-const stepCheck = 10 * time.Second
+// stepCheck is how often an owner looks for a running step while its visit waits.
+const stepCheck = 5 * time.Second
 
 // either makes a change within a running step, or else calls visit. A visit has to wait for the end of
 // a step, and the step itself may be waiting for this call.
 func (o Owner) either(ctx context.Context, c reservation.Change, visit func(context.Context) error) error {
-	for !o.inStep(ctx, c) {
-		attempt, cancel := context.WithCancel(ctx)
-		late := time.AfterFunc(stepCheck, cancel)
-		err := visit(attempt)
-		cancel()
-		if late.Stop() || err == nil || ctx.Err() != nil {
-			return err
-		}
+	if o.inStep(ctx, c) {
+		return nil
 	}
-	return nil
+	ctx, cancel := context.WithCancel(ctx)
+	var done bool
+	var checks sync.WaitGroup
+	checks.Go(func() {
+		defer cancel()
+		for pause := (backoff.Backoff{Min: stepCheck, Max: stepCheck}); !done && pause.Wait(ctx); {
+			done = o.inStep(ctx, c)
+		}
+	})
+	err := visit(ctx)
+	cancel()
+	if checks.Wait(); done {
+		return nil
+	}
+	return err
 }
 
 // inStep reports whether it has made a change within a running step.

@@ -34,6 +34,7 @@ type hold struct {
 	token    algo.Token
 	obstacle atomic.Pointer[error] // why the latest renewal has failed
 	released atomic.Bool
+	removed  chan struct{} // closed when the release has removed the reservation, or has given up
 }
 
 // Lock waits for a lock, and holds it with a long lease.
@@ -43,7 +44,7 @@ func (a *Agent) Lock(ctx context.Context, lock string, r locker.Request, terms L
 	}
 	ctx, cancel := limit(ctx, r.Try)
 	defer cancel()
-	h := &hold{owner: Owner{a, lock, NewOwner()}, terms: terms}
+	h := &hold{owner: Owner{a, lock, NewOwner()}, terms: terms, removed: make(chan struct{})}
 	lease.NewGuard(a.clock, nil).Init(&h.Lease, h, nil)
 	err := h.begin(ctx, r)
 	if err == nil {
@@ -99,20 +100,28 @@ func (h *hold) believe(sent algo.Instant) {
 func (a *Agent) adopt(h *hold) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.holds == nil {
+	if a.closed.Err() != nil {
 		return fault.ErrClosed
 	}
-	a.holds[h] = true
-	a.renewals.Go(func() {
-		after := reservation.RenewAfter(h.terms.Length)
-		for pause := (backoff.Backoff{Min: after, Max: after}); pause.Wait(h.Context()); {
-			h.renewAndWarn()
-		}
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		delete(a.holds, h)
-	})
+	a.holds.Go(func() { h.keep(a.closed) })
 	return nil
+}
+
+// keep renews the hold until it ends, and then waits until its reservation is gone. If the agent is closed
+// first, keep releases the hold.
+func (h *hold) keep(closed context.Context) {
+	defer context.AfterFunc(closed, func() { h.End(context.Cause(closed)) })()
+	after := reservation.RenewAfter(h.terms.Length)
+	for pause := (backoff.Backoff{Min: after, Max: after}); pause.Wait(h.Context()); {
+		h.renewAndWarn()
+	}
+	select {
+	case <-h.removed:
+	case <-time.After(time.Until(h.Deadline())):
+	case <-closed.Done():
+		_ = h.Release()
+		<-h.removed // An Unlock may have been under way.
+	}
 }
 
 // warnAfter is how long a renewal may take before the holder is warned.
@@ -141,7 +150,7 @@ func (h *hold) renewAndWarn() {
 // renew returns when the lease is renewed or has ended (L4).
 func (h *hold) renew() {
 	ctx := h.Context()
-	for retry := (backoff.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}); ctx.Err() == nil; retry.Wait(ctx) {
+	for retry := newRetry(); ctx.Err() == nil; retry.Wait(ctx) {
 		err := h.owner.under(ctx, func(v locker.Visit) error {
 			sent, err := h.write(ctx, v, reservation.Renew)
 			if err == nil {
@@ -179,11 +188,19 @@ func (h *hold) within(ctx context.Context, f func(context.Context, locker.Visit)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer h.Tie(cancel)()
-	err := h.owner.under(ctx, func(v locker.Visit) error { return f(ctx, v) })
-	if h.notice(err); err != nil {
-		return cmp.Or(h.Err(), err)
+	for retry := newRetry(); ; retry.Wait(ctx) {
+		var result error
+		err := h.owner.under(ctx, func(v locker.Visit) error {
+			result = f(ctx, v)
+			return result
+		})
+		if h.notice(err); err == nil {
+			return nil
+		}
+		if errors.Is(err, result) || ctx.Err() != nil { // Otherwise a peer has refused the visit, which may pass.
+			return cmp.Or(h.Err(), err)
+		}
 	}
-	return nil
 }
 
 // Recall implements locker.Hold.
@@ -210,6 +227,7 @@ func (h *hold) release(limit time.Duration) error {
 	if h.released.Swap(true) {
 		return earlier
 	}
+	defer close(h.removed)
 	if had, err := h.owner.removeWithin(limit); err == nil && !had {
 		return cmp.Or(earlier, fault.Lost("%w", fault.ErrNotReserved))
 	}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/rpc/fault"
 )
@@ -17,12 +19,17 @@ import (
 // store is a Source with one lock. It grants every visit at once, and leaves the writes to a function.
 type store struct {
 	Source
-	write func(reservation.Change) error
+	write    func(reservation.Change) error
+	refusals int // of the next visits
 }
 
 func (*store) AllowReservations(context.Context, string, time.Duration, bool) error { return nil }
 
 func (s *store) Acquire(ctx context.Context, _ string, _ locker.Request) (locker.Hold, error) {
+	if s.refusals > 0 {
+		s.refusals--
+		return nil, fault.ErrTooMany
+	}
 	return visit{store: s}, context.Cause(ctx)
 }
 
@@ -34,6 +41,8 @@ type visit struct {
 func (visit) Token() algo.Token                                       { return 1 }
 func (visit) Release() error                                          { return nil }
 func (v visit) Reserve(_ context.Context, c reservation.Change) error { return v.store.write(c) }
+
+func (visit) Remember(_ context.Context, change func(*memo.Memo) error) error { return change(nil) }
 
 const length = time.Minute
 
@@ -106,4 +115,43 @@ func TestFailedBeginIsTakenBack(t *testing.T) {
 			t.Errorf("got %v after action %d", err, last)
 		}
 	})
+}
+
+func TestResultOutlastsARefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, err := lock(t, func(reservation.Change) error { return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []error{nil, fault.ErrNotesFull} {
+			h.(*hold).owner.from.(*store).refusals = 2
+			if err := h.Remember(t.Context(), func(*memo.Memo) error { return want }); !errors.Is(err, want) {
+				t.Errorf("got %v, want %v", err, want)
+			}
+		}
+	})
+}
+
+func TestCloseWaitsForRemovals(t *testing.T) {
+	for name, end := range map[string]func(locker.Hold){
+		"an Unlock is under way": func(h locker.Hold) { _ = h.Release() },
+		"the hold is lost":       func(h locker.Hold) { h.End(fault.ErrLost) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var removed atomic.Bool
+			h, err := lock(t, func(c reservation.Change) error {
+				<-time.After(time.Second)
+				removed.Store(c.Action == reservation.Remove)
+				return nil
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			go end(h)
+			synctest.Wait()
+			if h.(*hold).owner.Close(fault.ErrClosed); !removed.Load() {
+				t.Errorf("%s, and Close has left the reservation", name)
+			}
+		})
+	}
 }

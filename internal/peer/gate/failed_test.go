@@ -82,3 +82,22 @@ func TestMovedStepStaysAStep(t *testing.T) {
 		c.want(errors.Join(r.Renew(c.soon(), time.Hour), step.Unlock()), nil)
 	})
 }
+
+func TestRepeatedAcquireFindsAStepAfterAnOutage(t *testing.T) {
+	run(t, func(c cluster) {
+		r := c.at("a").Reservation("build")
+		c.want(r.Acquire(c.soon(), time.Hour), nil)
+		step := c.lock(c.at("b"), conch.WithOwner("build"))
+		c.Cut("a")
+		time.AfterFunc(3*ttl, func() { c.Heal("a") })
+		c.want(errors.Join(r.Acquire(c.within(time.Minute), time.Hour), step.Unlock()), nil)
+	})
+}
+
+func TestLockAllDropsNoLease(t *testing.T) {
+	run(t, func(c cluster) {
+		if _, err := conch.LockAll(c.soon(), c.at("a"), c.at("a").With(conch.WithLease(time.Hour))); err == nil {
+			c.t.Error("the caller has got a short lease")
+		}
+	})
+}
