@@ -14,7 +14,7 @@ import (
 func TestMistakes(t *testing.T) {
 	t.Setenv(conchtest.AsConch, "") // The tests that it starts must run as tests.
 	for _, m := range []struct{ what, tests, in, old, new string }{
-		{"conch hold releases a lock while its program may be at work", "TestHoldEnds", "runHold", "in.consents(hold.Deadline())", "true"},
+		{"conch hold releases a lock while its program may be at work", "TestHoldEnds", "runHold", "in.consents(hold.Deadline(), patience)", "patience > 0"},
 		{"conch hold takes a crash for a success", "TestHoldOnce", "runHold", "hold, in.done", "hold, true"},
 		{"a deployment goes on without its paused migration", "TestPausedStart", "lockOptions.without", `o.once.once != ""`, "false"},
 		{"conch lock ignores --attempts", "TestAttempts", "onceFlags.check", "WithAttempts(o.attempts)", "WithAttempts(conch.MaxAttempts)"},
