@@ -39,14 +39,14 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 		c.Describe(to)
 	}
 	for _, d := range []*prometheus.Desc{ready, tolerance, voterState, trouble, abstaining, held, wanted, waiting, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault,
-		jobsKnown, jobState, jobFailures, jobFailedAt, jobPausedAt, jobOverlong,
+		reserved, reservedLeft, jobsKnown, jobState, jobFailures, jobFailedAt, jobPausedAt, jobOverlong,
 		jobOverdue, jobFailing, jobMissed, jobMissedAt, jobNext, jobSucceeded, jobTook} {
 		to <- d
 	}
 }
 
 // Collect implements prometheus.Collector. It asks the peer for its Status once. A voter also
-// asks the other voters about jobs, at most every 10 s and for at most 5 s.
+// asks the other voters about jobs and reservations, at most every 10 s and for about 7 s at most.
 func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	for _, c := range m.counted() {
 		c.Collect(to)
@@ -89,7 +89,8 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 		gauge(storeFault, number(s.Store.Blank), "blank")
 		gauge(storeFault, number(s.Store.Failing), "failing")
 		gauge(storeFault, number(s.Store.DiskLow), "disk_low")
-		for _, metric := range m.jobs.collect(peer, m.limit) {
+		gauge(reserved, float64(s.Reservations))
+		for _, metric := range slices.Concat(m.reserved.collect(peer, s.Reservations, m.limit), m.jobs.collect(peer, m.limit)) {
 			to <- metric
 		}
 	}

@@ -32,7 +32,8 @@ type Options struct {
 	// first ones seen since the program started. All others are counted together, under
 	// the label Other. Each lock takes about 60 time series. The default is
 	// DefaultLocks. If Locks is negative, no lock has a label of its own, and no lock
-	// name leaves the program. The same number of jobs has a label, with about ten series each.
+	// name leaves the program. The same number of jobs has a label, with about ten series each,
+	// and the same number of reserved locks, with one.
 	Locks int
 }
 
@@ -41,8 +42,9 @@ type Options struct {
 // apart. A peer that joins again can reuse its Metrics, and the counters continue. The
 // methods are safe for concurrent use.
 type Metrics struct {
-	limit int
-	jobs  jobs
+	limit    int
+	jobs     jobs
+	reserved reservations
 
 	wait, hold, handoff *prometheus.HistogramVec // by lock
 	gaveUp, lost        *prometheus.CounterVec   // by lock

@@ -39,6 +39,9 @@ func (l *Lock) held(now time.Time) string {
 	if h == nil {
 		return ""
 	}
+	if h.IsReservation() {
+		return h.Reservation.Explain(now)
+	}
 	text := "held"
 	if h.Label != "" {
 		text += " by " + h.Label
@@ -55,6 +58,9 @@ func (l *Lock) held(now time.Time) string {
 		text += fmt.Sprintf("; %s does not answer%s", h.Peer, expiry(h.Deadline, now))
 	case h.Ended != "":
 		text += "; that hold has ended, but is not released yet"
+	}
+	if h.Reservation != nil {
+		text += "; " + h.Reservation.Explain(now)
 	}
 	return text
 }

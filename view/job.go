@@ -49,6 +49,9 @@ type Job struct {
 	// is the latest of them. The job stays failed until each has succeeded or is forgotten.
 	ExhaustedKeys int    `json:"exhausted_keys,omitempty"`
 	ExhaustedKey  string `json:"exhausted_key,omitempty"`
+	// Reservation is set if the job's lock is reserved, as during a run with a long lease. With more than
+	// 1,000 reserved locks in the cluster, a long list has it only for some jobs.
+	Reservation *Reservation `json:"reservation,omitempty"`
 }
 
 // NextRun returns Next, or the zero time if a pause makes the job skip that start.

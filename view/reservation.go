@@ -1,6 +1,10 @@
 package view
 
-import "time"
+import (
+	"time"
+
+	"github.com/conchlock/conch/internal/text/age"
+)
 
 // Reservation describes a long lease or a detached lock. It keeps the lock taken whether or not a
 // process of its owner runs.
@@ -13,6 +17,19 @@ type Reservation struct {
 	Until time.Time `json:"until"`
 	// Ended is set if the reservation can no longer be renewed, and says why.
 	Ended string `json:"ended,omitempty"`
+}
+
+// Explain describes the reservation in a few words, such as "reserved for another 21m by build-17". The
+// text is meant for people, and its wording may change.
+func (r *Reservation) Explain(now time.Time) string {
+	text := "reserved for another " + age.Format(r.Until.Sub(now))
+	if r.Label != "" {
+		text += " by " + r.Label
+	}
+	if r.Ended != "" {
+		text += ", and cannot be renewed"
+	}
+	return text
 }
 
 // IsReservation reports whether the holder is a reservation under which no step runs. Peer is then

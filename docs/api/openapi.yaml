@@ -1188,6 +1188,31 @@ components:
         exhaustedKey:
           description: "the latest of them"
           type: string
+        reservation:
+          description: "of the job's lock"
+          $ref: "#/components/schemas/Reservation"
+    Reservation:
+      type: object
+      description: "Reservation is a long lease or a detached lock."
+      properties:
+        token:
+          type: string
+          format: uint64
+        label:
+          type: string
+        since:
+          type: string
+          format: date-time
+        renewed:
+          type: string
+          format: date-time
+        until:
+          description: "when the voters free the lock, unless the reservation is renewed"
+          type: string
+          format: date-time
+        ended:
+          description: "why it can no longer be renewed, if so"
+          type: string
     History:
       type: object
       description: "History lists what a lock remembers about the runs of its job."
@@ -2284,28 +2309,6 @@ components:
         reservation:
           description: "Set if the lock is reserved. With the same token, the holder is the reservation itself, and otherwise\na step under it."
           $ref: "#/components/schemas/Reservation"
-    Reservation:
-      type: object
-      description: "Reservation is a long lease or a detached lock."
-      properties:
-        token:
-          type: string
-          format: uint64
-        label:
-          type: string
-        since:
-          type: string
-          format: date-time
-        renewed:
-          type: string
-          format: date-time
-        until:
-          description: "when the voters free the lock, unless the reservation is renewed"
-          type: string
-          format: date-time
-        ended:
-          description: "why it can no longer be renewed, if so"
-          type: string
     Waiter:
       type: object
       properties:

@@ -53,6 +53,13 @@ func AppendEvent(dst []byte, e *Event) []byte {
 		dst = append(dst, `,"lease":`...)
 		dst = strconv.AppendUint(dst, uint64(max(e.Lease, 0)), 10)
 	}
+	if e.Hidden {
+		dst = append(dst, `,"hidden":true`...)
+	}
+	if e.Owner != "" {
+		dst = append(dst, `,"owner":`...)
+		dst = appendString(dst, e.Owner)
+	}
 	if e.Algorithm != "" {
 		dst = append(dst, `,"algorithm":`...)
 		dst = appendString(dst, e.Algorithm)
@@ -120,7 +127,7 @@ func (id MessageID) String() string { return string(id.Append(nil)) }
 
 // HasToken says that an event of this kind is about a hold.
 func (k Kind) HasToken() bool {
-	return k.HasLease() || k == Exit || k == Lost || k == Ticket || k == LetGo
+	return k.HasLease() || k == Exit || k == Lost || k == Ticket || k == LetGo || k == Admit || k.ChangesReservation()
 }
 
 // HasLease says that an event of this kind may say how long a hold lasts.

@@ -3,6 +3,7 @@
 package trace
 
 import (
+	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -33,6 +34,16 @@ const (
 	Leave    Kind = "leave"
 	Crash    Kind = "crash" // written by whoever killed the peer
 	Note     Kind = "note"
+
+	// These happen in the hold with Token. All but Admit follow a confirmed write, and have the
+	// reservation's Owner, and its length as Lease.
+
+	Admit   Kind = "admit"   // the hidden hold is given to its caller; with an Owner, it is a step
+	Reserve Kind = "reserve" // a reservation begins
+	Renew   Kind = "renew"   // its time begins anew
+	Close   Kind = "close"   // it can no longer be renewed
+	Remove  Kind = "remove"  // its owner or an operator is about to take it out
+	Expire  Kind = "expire"  // a voter is about to take it out, because its time is over
 )
 
 // kinds are all that a trace may hold: an event that a reader does not know
@@ -40,6 +51,7 @@ const (
 var kinds = [...]Kind{
 	Send, Receive, Note, Request, Enter, Exit, Extend, Cancel, Lost, Drop,
 	LinkUp, LinkDown, Start, Stop, Suspect, Join, Leave, Crash, Ticket, LetGo, Resume,
+	Admit, Reserve, Renew, Close, Remove, Expire,
 }
 
 // KindNamed returns the kind with that name, and whether there is one.
@@ -75,6 +87,8 @@ type Event struct {
 	Other       algo.PeerName // LinkUp, LinkDown, Suspect, Join, Leave: the peer it is about; Note: the peer held back, if any
 	Reason      string        // why, in words; may be empty
 	Message     *Message      // Send, Receive, Drop
+	Owner       string        // a hash that stands for the owner of a reservation
+	Hidden      bool          // about a line, or about a request or hold that only serves a reservation so far
 
 	// Took is what the peer has measured by its own clock, for who counts. It is
 	// not written: a reader finds it out from the events before. Exit, Lost, LetGo: how
@@ -84,7 +98,21 @@ type Event struct {
 	// Expected is not written either. LinkDown, Drop, Suspect: it is no cause for a warning,
 	// since the other peer has left in good order or has not been started yet, or no link to it is needed.
 	Expected bool
+	// Quiet is not written either. The message or note is about a reserved lock, so each renewal and
+	// poll repeats it.
+	Quiet bool
 }
+
+// OfLine reports whether the event is about the line of a lock. No other name begins with a space.
+func (e *Event) OfLine() bool { return e.Hidden && strings.HasPrefix(e.Lock, " ") }
+
+// ChangesReservation reports whether an event of this kind follows a write of a reservation.
+func (k Kind) ChangesReservation() bool {
+	return k == Reserve || k == Renew || k == Close || k == Remove || k == Expire
+}
+
+// Reveals reports whether an event of this kind makes a hidden hold count as an entry.
+func (k Kind) Reveals() bool { return k == Admit || k == Reserve }
 
 // Stamp returns the stamp of a Request, by which it is named and ordered.
 func (e *Event) Stamp() algo.Stamp {

@@ -41,7 +41,7 @@ const (
 	logDrain = 2 * time.Second // how long Close waits for them
 )
 
-// NewLog returns a Log that gives its records to logger. Upkeep is logged at
+// NewLog returns a Log that gives its records to logger. Upkeep and visits are logged at
 // debug level, what breaks a promise or a link as a warning, the rest as info.
 // Close ends it.
 func NewLog(logger *slog.Logger) *Log {
@@ -178,6 +178,8 @@ func (q queued) Handle(_ context.Context, r slog.Record) error {
 
 func logLevel(e *Event) slog.Level {
 	switch {
+	case e.Hidden || e.Quiet || e.Kind == Renew:
+		return slog.LevelDebug
 	case e.Kind == Lost || e.Kind == Crash || e.LostEvents(), (e.Kind == LinkDown || e.Kind == Drop || e.Kind == Suspect) && !e.Expected:
 		return slog.LevelWarn
 	case e.Kind == Extend || e.Kind == Ticket || e.Message != nil && e.Message.Upkeep:
@@ -208,7 +210,7 @@ func Phrase(e *Event) string {
 		return "receives " + e.Message.Kind + " from " + string(e.Message.From)
 	case Drop:
 		return "drops " + e.Message.Kind + " from " + string(e.Message.From) + " to " + string(e.Message.To)
-	case Enter:
+	case Enter, Admit:
 		return "enters the critical section"
 	case Extend:
 		if e.Share != (algo.Share{}) {
@@ -225,6 +227,16 @@ func Phrase(e *Event) string {
 		return "lets the hold go"
 	case Resume:
 		return "takes the hold over"
+	case Reserve:
+		return "reserves the lock"
+	case Renew:
+		return "renews the reservation"
+	case Close:
+		return "closes the reservation"
+	case Remove:
+		return "removes the reservation"
+	case Expire:
+		return "removes the expired reservation"
 	case Suspect:
 		return "suspects " + string(e.Other)
 	case Join:

@@ -78,8 +78,15 @@ func (o *viewOptions) leader(out io.Writer, h view.Holder) error {
 	if h.Note != "" {
 		note = ": " + show.Text(h.Note)
 	}
+	if h.IsReservation() {
+		_, err := fmt.Fprintf(out, "%s: %s, with token %d%s\n", o.lock, h.Reservation.Explain(time.Now()), h.Token, note)
+		return err
+	}
 	if h.Silent {
 		note += "; that peer no longer answers"
+	}
+	if h.Reservation != nil {
+		note += "; " + h.Reservation.Explain(time.Now())
 	}
 	_, err := fmt.Fprintf(out, "%s: peer %s has led since %s, with token %d%s%s\n", o.lock, h.Peer, h.Since.Format(time.RFC3339), h.Token, labelled(h.Label), note)
 	return err

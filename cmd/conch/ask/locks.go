@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -114,6 +115,9 @@ func lookWithJobs(ctx context.Context, c *client.Client, lock string, wanted boo
 	return v, jobs, err
 }
 
+// countdownPace is how often a watch brings the time left of a reservation up to date.
+const countdownPace = 5 * time.Second
+
 // errOutdated ends a watch whose job has changed with time alone.
 var errOutdated = errors.New("the state of the job is out of date")
 
@@ -125,7 +129,11 @@ func (o *viewOptions) follow(ctx context.Context, c *client.Client, tell func(si
 		timer := time.AfterFunc(math.MaxInt64, func() { outdate(errOutdated) })
 		err := c.Watch(current, o.lock, func(v view.View) error {
 			seen := o.complete(ctx, c, &v)
-			timer.Reset(seen.lasts())
+			lasts := seen.lasts()
+			if !o.json && slices.ContainsFunc(v.Locks, func(l view.Lock) bool { return l.Holder != nil && l.Holder.Reservation != nil }) {
+				lasts = min(lasts, countdownPace)
+			}
+			timer.Reset(lasts)
 			return tell(seen)
 		})
 		timer.Stop()

@@ -53,6 +53,7 @@ func still(v *view.View) *view.View {
 			if !h.Deadline.IsZero() {
 				h.Deadline = then
 			}
+			h.Reservation = stillReservation(h.Reservation)
 			l.Holder = &h
 		}
 		sharers := l.Sharers
@@ -78,6 +79,14 @@ func still(v *view.View) *view.View {
 	return &s
 }
 
+// stillReservation is a reservation, or nil, without its times.
+func stillReservation(r *view.Reservation) *view.Reservation {
+	if r == nil {
+		return nil
+	}
+	return &view.Reservation{Token: r.Token, Label: r.Label, Ended: r.Ended}
+}
+
 // stillJobs is a list of jobs, or nil, without what changes as time passes.
 func stillJobs(list *view.Jobs) *view.Jobs {
 	if list == nil {
@@ -88,6 +97,7 @@ func stillJobs(list *view.Jobs) *view.Jobs {
 		if j.Running != nil {
 			j.Running = &view.Run{Key: j.Running.Key, By: j.Running.By}
 		}
+		j.Reservation = stillReservation(j.Reservation)
 		s.Jobs = append(s.Jobs, j)
 	}
 	return &s

@@ -91,7 +91,8 @@ func JobSummary(out io.Writer, list *view.Jobs) {
 // WhyJob writes the state and the last failure of the job in a list that has at most one.
 func WhyJob(out io.Writer, list *view.Jobs) {
 	for i := range list.Jobs {
-		j := &list.Jobs[i]
+		j := new(list.Jobs[i])
+		j.Reservation = nil // Why shows it.
 		if f := j.Failure; f != nil {
 			title := "last failed run"
 			if f.Count > 1 {
@@ -141,6 +142,9 @@ func jobState(j *view.Job, at time.Time) string {
 	}
 	if j.AttemptsUsed > 0 && j.Attempts > 0 {
 		text += fmt.Sprintf(", attempt %d of %d", j.AttemptsUsed, j.Attempts)
+	}
+	if j.Reservation != nil {
+		text += ", " + Text(j.Reservation.Explain(at))
 	}
 	return text
 }

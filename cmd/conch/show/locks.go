@@ -1,6 +1,7 @@
 package show
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -40,6 +42,12 @@ func lockRows(w io.Writer, l *view.Lock, v *view.View) {
 	at, name, waiting := v.At, l.Name, fmt.Sprint(len(l.Waiters)+l.More)
 	switch holders := Holders(l); {
 	case len(holders) > 0:
+		if r := holders[0].Reservation; r != nil {
+			fmt.Fprintf(w, "%s\t(reserved)\t%s\t%s\t%v\t%s\t%s\n", name, Age(at.Sub(r.Since)), Age(r.Until.Sub(at)), r.Token, waiting, holderText(&view.Holder{Label: r.Label, Ended: r.Ended}))
+			if name, waiting = "", ""; holders[0].IsReservation() {
+				return
+			}
+		}
 		for _, h := range holders {
 			lease := "-"
 			if !h.Deadline.IsZero() {
@@ -108,6 +116,8 @@ func Why(out io.Writer, v *view.View, name string) {
 	switch h := l.Holder; {
 	case len(l.Sharers) > 0:
 		whyShared(out, v, &l)
+	case h != nil && h.Reservation != nil:
+		whyReserved(out, v, &l)
 	case h != nil:
 		fmt.Fprintf(out, "%s is %s\n", name, l.Explain(v.At))
 		fmt.Fprintf(out, "  token  %d\n", h.Token)
@@ -138,6 +148,40 @@ func Why(out io.Writer, v *view.View, name string) {
 	}
 	remembered(out, &l, v.At)
 	Silent(out, v)
+}
+
+// whyReserved writes who has reserved a lock, and how the lock becomes free.
+func whyReserved(out io.Writer, v *view.View, l *view.Lock) {
+	h, r := l.Holder, l.Holder.Reservation
+	fmt.Fprintf(out, "%s is reserved by %s (for %s so far)", l.Name, cmp.Or(r.Label, "a caller at peer "+h.Peer), Age(v.At.Sub(r.Since)))
+	if r.Renewed.After(r.Since) {
+		fmt.Fprintf(out, ", and was last renewed %s ago", Age(v.At.Sub(r.Renewed)))
+	}
+	switch left := r.Until.Sub(v.At); {
+	case left < 0 && !h.IsReservation():
+		fmt.Fprint(out, ".\nIts time is over, so it is free when its step ends.\n")
+	case left < 0:
+		fmt.Fprint(out, ".\nIts time is over, so it is free as soon as a majority of the voters can store that.\n")
+	case r.Ended != "":
+		fmt.Fprintf(out, ".\nIt is free in %s, and cannot be renewed.\n", Age(left))
+	default:
+		fmt.Fprintf(out, ".\nIt is free in %s, unless it is renewed.\n", Age(left))
+	}
+	fmt.Fprintf(out, "  token  %d\n", r.Token)
+	if r.Ended != "" {
+		fmt.Fprintf(out, "  ended  %s\n", r.Ended)
+	}
+	if !h.IsReservation() {
+		fmt.Fprintf(out, "  step   at %s for %s, with token %d: %s\n", h.Peer, Age(v.At.Sub(h.Since)), h.Token, holderText(h))
+	}
+	if l.Blocked != "" {
+		fmt.Fprintln(out, l.Blocked)
+	}
+	command := "conch unlock --force %s --now --reason TEXT"
+	if strings.HasPrefix(l.Name, "-") {
+		command = "conch unlock --force --now --reason TEXT -- %s"
+	}
+	fmt.Fprintf(out, "If its work has stopped: "+command+"\n", words.ForShell(l.Name))
 }
 
 // whyShared writes who shares a lock.

@@ -69,3 +69,6 @@ func (m *Memo) firstField() *conchv1.Memo {
 
 // size returns the length of the encoded memo.
 func (m *Memo) size() int { return proto.Size(m.firstField()) + proto.Size(&m.kept) }
+
+// Reservation returns that of the lock, or nil.
+func (s Summary) Reservation() *reservation.Reservation { return s.memo.Reservation }

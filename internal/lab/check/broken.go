@@ -36,7 +36,7 @@ const brokenMax = 100
 // event that says so, or nil for a hold that was not resumed.
 func (c *checker) breakOff(l *lock, h *hold, e *history.Merged) {
 	switch {
-	case h.ended != lost && h.ended != died, len(c.broken) == brokenMax:
+	case h.hidden, h.ended != lost && h.ended != died, len(c.broken) == brokenMax:
 		return
 	case e != nil && e.Kind == trace.Stop: // a violation, and told as such
 		return
@@ -65,7 +65,7 @@ func (c *checker) listBroken(l *lock) {
 			continue
 		}
 		at, _ := l.search(x.Token)
-		for at < len(l.entries) && l.entries[at].token == x.Token {
+		for at < len(l.entries) && (l.entries[at].token == x.Token || l.entries[at].hidden) {
 			at++
 		}
 		text := fmt.Sprintf("the hold with token %d of %s %s; ", x.Token, x.Peer, x.Text)

@@ -24,6 +24,7 @@ type hold struct {
 	enter  history.Pos // the event with which it began: the same, or an extend
 	index  uint64      // of that event
 	blind  bool        // what happened before is not wholly recorded
+	hidden bool        // Nobody works under it so far. It excludes others all the same.
 	at     time.Time
 	called time.Time // when it was asked for; zero if that is not recorded
 
@@ -71,11 +72,22 @@ type entry struct {
 	clean  bool       // ended with an exit, and its caller knew of it
 	gone   bool       // ended with its peer
 	lost   bool
+	hidden bool   // as in hold
+	blind  bool   // as in hold
+	owner  string // of the reservation that it begins, or under which it is a step
+}
+
+// counts returns what a hold adds to the totals.
+func (h *hold) counts() int {
+	if h.hidden {
+		return 0
+	}
+	return 1
 }
 
 func newHold(e *history.Merged) *hold {
 	h := &hold{who: e.Who, endWho: e.Who, peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share, took: e.Share,
-		entry: e.Pos, enter: e.Pos, index: e.Index, blind: e.Past.Blind, at: e.At}
+		entry: e.Pos, enter: e.Pos, index: e.Index, blind: e.Past.Blind, at: e.At, hidden: e.Hidden}
 	if e.Lease > 0 {
 		h.lease(e)
 	}
@@ -222,7 +234,7 @@ func (c *checker) end(l *lock, t *turn, h *hold, how ending, e *history.Merged) 
 	at, _ := l.search(h.token)
 	for ; at < len(l.entries) && l.entries[at].token == h.token; at++ {
 		if x := &l.entries[at]; x.pos == h.entry {
-			x.clean, x.gone = how == exited && e.Reason != trace.GivenBack, how == died || how == unended
+			x.clean, x.gone = how == exited && e.Reason != trace.GivenBack && !h.hidden, how == died || how == unended
 			x.lost, x.share = how == lost, h.share
 		}
 	}

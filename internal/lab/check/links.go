@@ -25,6 +25,8 @@ type gap struct {
 // count counts a message that an algorithm sends.
 func (c *checker) count(e *history.Merged) {
 	switch {
+	case e.OfLine():
+		c.totals.Upkeep++
 	case e.Lock == "":
 		c.totals.NoLock++
 	case e.Message.Upkeep:

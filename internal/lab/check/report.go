@@ -39,7 +39,8 @@ type Totals struct {
 	Peers           int     `json:"peers"`
 	Locks           int     `json:"locks"`
 	Entries         int     `json:"entries"`
-	Shared          int     `json:"shared,omitempty"` // entries that took a part of a lock
+	Shared          int     `json:"shared,omitempty"`   // entries that took a part of a lock
+	Reserved        int     `json:"reserved,omitempty"` // how often a lock was reserved
 	Exits           int     `json:"exits"`
 	Moves           int     `json:"moves,omitempty"` // how often a hold was resumed
 	Lost            int     `json:"holds_lost"`      // by lease
@@ -157,7 +158,7 @@ func (c *checker) sum(r *Report) {
 	t := &r.Totals
 	t.Peers, t.Locks, t.SpanNanoseconds = len(c.peers), len(c.locks), int64(c.latest.Sub(c.first))
 	for _, l := range c.sorted() {
-		t.Entries += len(l.entries)
+		t.Entries += l.entered
 		t.Messages += l.sends
 		t.Upkeep += l.upkeep
 		waits.all = append(waits.all, l.waits.all...)
@@ -169,13 +170,13 @@ func (c *checker) sum(r *Report) {
 }
 
 func (l *lock) report() Lock {
-	x := Lock{Name: l.name, Entries: len(l.entries), Messages: l.sends, Upkeep: l.upkeep, PerEntry: perEntry(l.sends, len(l.entries)), Overtaken: l.overtaken}
+	x := Lock{Name: l.name, Entries: l.entered, Messages: l.sends, Upkeep: l.upkeep, PerEntry: perEntry(l.sends, l.entered), Overtaken: l.overtaken}
 	x.Wait = l.waits.wait()
 	x.Cost, x.Handoff = l.cost(), l.handoff()
 	var entries, waits []float64
 	for i := range l.turns {
 		t := &l.turns[i]
-		if t.requests > 0 {
+		if t.requests > 0 || t.entries > 0 {
 			entries = append(entries, float64(t.entries))
 		}
 		if t.entries > 0 {

@@ -193,7 +193,7 @@ func (c *checker) unwritten(s *section) {
 				missing = append(missing, x)
 			}
 		}
-		if len(missing) == len(l.entries) && len(c.locks) > 1 {
+		if len(missing) == l.entered && len(c.locks) > 1 {
 			continue
 		}
 		for _, x := range missing {

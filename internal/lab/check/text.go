@@ -27,6 +27,9 @@ func (r *Report) totals(b *strings.Builder) {
 	if t.Shared > 0 {
 		row(b, "shared", "%s took a part of a lock", wording.Count(t.Shared, "entry"))
 	}
+	if t.Reserved > 0 {
+		row(b, "reserved", "%s began a reservation", wording.Count(t.Reserved, "entry"))
+	}
 	back := ""
 	if t.Wait.ClockBack > 0 {
 		back = fmt.Sprintf(" (a clock was set back during %d of them)", t.Wait.ClockBack)

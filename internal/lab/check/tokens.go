@@ -29,7 +29,7 @@ func (c *checker) token(l *lock, h *hold, past history.Past, asked *history.Past
 			break
 		}
 	}
-	x := entry{token: h.token, took: h.took, who: h.who, index: h.index, pos: h.enter, at: h.at.UnixNano(), waited: unknownWait}
+	x := entry{token: h.token, took: h.took, who: h.who, index: h.index, pos: h.enter, at: h.at.UnixNano(), waited: unknownWait, hidden: h.hidden, blind: h.blind}
 	if !h.called.IsZero() {
 		x.waited = h.at.Sub(h.called)
 	}

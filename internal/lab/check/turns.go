@@ -15,10 +15,12 @@ type lock struct {
 	name  string
 	turns []turn // by peer
 
-	frontier []*hold // see enter
-	trail    []*hold // that were on it last
-	crowded  bool    // of so many holds at once, not every pair was kept
-	entries  []entry // by token
+	frontier []*hold  // see enter
+	trail    []*hold  // that were on it last
+	crowded  bool     // of so many holds at once, not every pair was kept
+	entries  []entry  // by token, with those of hidden holds
+	entered  int      // entries that are not hidden
+	changes  []change // of its reservation
 
 	journeys map[algo.Token]*journey
 	moving   []*journey // These have not ended.
@@ -46,6 +48,7 @@ func (l *lock) search(token algo.Token) (at int, found bool) {
 // the lock. unseen says that events are missing, so that any of them may come next.
 type turn struct {
 	asking bool
+	hidden bool // The request is.
 	unseen bool
 	holds  []*hold // inside: one, or several that share the lock
 
@@ -64,6 +67,9 @@ type turn struct {
 
 // turn takes a request, a cancel, or the beginning or the end of a hold.
 func (c *checker) turn(e *history.Merged) {
+	if e.OfLine() { // Safety does not depend on lines.
+		return
+	}
 	l := c.lock(e.Lock)
 	t := &l.turns[e.Who]
 	if c.follow(l, t, e) {
@@ -76,7 +82,9 @@ func (c *checker) turn(e *history.Merged) {
 		if !t.asking && !t.unseen {
 			c.violation(requests, l.name, []history.Pos{e.Pos}, "%s cancels a request that it has not made", e.Peer)
 		}
-		c.totals.Cancelled++
+		if !t.hidden {
+			c.totals.Cancelled++
+		}
 		t.asking = false
 	case trace.Enter:
 		if !t.asking && !t.unseen {
@@ -90,17 +98,17 @@ func (c *checker) turn(e *history.Merged) {
 				c.end(l, t, other, unseen, e)
 			}
 		}
-		l.pay(e)
-		l.handOff(t, e)
+		if !h.hidden {
+			c.countEntry(l, t, h.share, e)
+			l.handOff(t, e)
+			if t.asking {
+				l.wait(t, e)
+			}
+		}
 		if t.asking {
-			l.wait(t, e)
 			h.called = t.at
 		}
 		t.asking, t.entered = false, e.Clock
-		t.entries++
-		if !h.share.Whole() {
-			c.totals.Shared++
-		}
 		c.token(l, h, e.Past, t.asked)
 		c.enter(l, t, h, e.Past)
 	case trace.Extend:
@@ -112,6 +120,16 @@ func (c *checker) turn(e *history.Merged) {
 	t.unseen = false
 }
 
+// countEntry counts a hold that its caller has got with e.
+func (c *checker) countEntry(l *lock, t *turn, share algo.Share, e *history.Merged) {
+	l.pay(e)
+	l.entered++
+	t.entries++
+	if !share.Whole() {
+		c.totals.Shared++
+	}
+}
+
 func (c *checker) request(l *lock, t *turn, e *history.Merged) {
 	switch {
 	case t.asking:
@@ -121,12 +139,14 @@ func (c *checker) request(l *lock, t *turn, e *history.Merged) {
 		c.violation(requests, l.name, []history.Pos{t.holds[0].enter, e.Pos}, "%s asks while it is inside", e.Peer)
 	}
 	t.asking, t.request, t.at, t.overtaken = true, e.Pos, e.At.Add(-e.Waited), 0
-	t.stamp = e.Stamp()
+	t.stamp, t.hidden = e.Stamp(), e.Hidden
 	// A caller that has joined another one's request is recorded in the step in which that one enters.
 	if !e.Share.Whole() && e.Clock != t.entered {
 		t.asked = new(e.Past.Clone())
 	}
-	t.requests++
+	if !e.Hidden {
+		t.requests++
+	}
 }
 
 // hold returns the hold that an event with this token is about: if none has that
@@ -174,11 +194,11 @@ func (c *checker) leave(l *lock, t *turn, e *history.Merged) {
 			"%s enters with token %d, but its %s says %d", e.Peer, h.token, e.Kind, e.Token)
 	}
 	if e.Kind == trace.Exit {
-		c.totals.Exits++
+		c.totals.Exits += h.counts()
 		l.left = e.At
 		c.end(l, t, h, exited, e)
 	} else {
-		c.totals.Lost++
+		c.totals.Lost += h.counts()
 		c.end(l, t, h, lost, e)
 	}
 }
@@ -187,13 +207,13 @@ func (c *checker) leave(l *lock, t *turn, e *history.Merged) {
 // the record has a hole.
 func (c *checker) abandon(l *lock, who int, why ending, e *history.Merged) {
 	t := &l.turns[who]
-	if t.asking && why == died {
+	if t.asking && !t.hidden && why == died {
 		c.totals.RequestsDied++
 	}
 	t.asking = false
 	for _, h := range slices.Clone(t.holds) {
 		if why == died {
-			c.totals.Died++
+			c.totals.Died += h.counts()
 		}
 		c.end(l, t, h, why, e)
 	}

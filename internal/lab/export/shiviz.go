@@ -28,7 +28,7 @@ func ShiViz(w io.Writer, m *history.Merger) error {
 	out := bufio.NewWriter(w)
 	fmt.Fprintf(out, "%s\n\n", ShiVizParser)
 	peers := m.Peers()
-	for e := range m.Events() {
+	for e := range m.AllEvents() {
 		fmt.Fprintf(out, "%s\n%s {", shivizText(&e.Event), e.Peer)
 		comma := ""
 		for who, name := range peers {

@@ -92,6 +92,10 @@ func (d *decoder) eventField(key []byte, r *Line, seen *uint) error {
 		bit, err = 13, d.share(&r.Share)
 	case "waited":
 		bit, err = 14, d.duration(&r.Waited)
+	case "hidden":
+		bit, err = 15, d.bool(&r.Hidden)
+	case "owner":
+		bit, err = 16, d.word(&r.Owner)
 	default:
 		return fmt.Errorf("field %q is unknown", shorten(key))
 	}

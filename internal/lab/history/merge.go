@@ -135,9 +135,9 @@ func (m *Merger) Peers() []algo.PeerName {
 // been read.
 func (m *Merger) Problems() []*Problem { return m.problems }
 
-// Events gives all events, once. The traces are read ahead by goroutines,
+// AllEvents gives all events, once. The traces are read ahead by goroutines,
 // which have ended when the loop over the events has.
-func (m *Merger) Events() iter.Seq[*Merged] {
+func (m *Merger) AllEvents() iter.Seq[*Merged] {
 	return func(yield func(*Merged) bool) {
 		stop := make(chan struct{})
 		for _, s := range m.streams {

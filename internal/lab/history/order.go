@@ -91,7 +91,7 @@ func (o *order) within(l *Line, text []byte) error {
 		return fmt.Errorf("an event of incarnation %d, which has not started, within incarnation %d", l.Incarnation, o.incarnation)
 	case l.Clock < o.clock:
 		return fmt.Errorf("the clock goes back from %d to %d: the lines are not in the order they were written in", o.clock, l.Clock)
-	case l.Kind != trace.Note && bytes.Equal(text, o.line),
+	case l.Kind != trace.Note && bytes.Equal(text, o.line) && !l.Kind.ChangesReservation(),
 		l.Kind == trace.Enter && l.Clock == o.clock && l.Lock == o.entered:
 		return fmt.Errorf("the line is there twice")
 	case l.Clock == o.clock && l.Kind == trace.Request && l.Lock == o.entered && !l.Share.Whole():

@@ -133,7 +133,7 @@ func (t *Tail) pass(whole, r *Reader) {
 	defer whole.Close()
 	begin := r.segments[0]
 	for l := new(Line); whole.Next(l) == nil && (l.Pos.File != begin.Path || l.Pos.Line <= begin.skipped.lines); {
-		if l.Kind == trace.Enter {
+		if l.Kind == trace.Enter && !l.Hidden || l.Kind.Reveals() {
 			t.passed[l.Lock]++
 		}
 	}

@@ -18,7 +18,13 @@ func valid(e *trace.Event, hasToken bool) error {
 		return fmt.Errorf("%s without a lock", e.Kind)
 	case e.Kind.HasToken() && !hasToken:
 		return fmt.Errorf("%s without a token", e.Kind)
-	case e.Lease != 0 && !e.Kind.HasLease():
+	case e.Hidden && e.Lock == "":
+		return fmt.Errorf("a hidden %s without a lock", e.Kind)
+	case e.Kind.ChangesReservation() && (e.Owner == "" || e.Lease == 0):
+		return fmt.Errorf("%s without an owner or a lease", e.Kind)
+	case e.Owner != "" && e.Kind != trace.Admit && !e.Kind.ChangesReservation():
+		return fmt.Errorf("%s with an owner", e.Kind)
+	case e.Lease != 0 && !e.Kind.HasLease() && !e.Kind.ChangesReservation():
 		return fmt.Errorf("%s with a lease", e.Kind)
 	case e.Lease == 0 && (e.Kind == trace.Extend || e.Kind == trace.Resume):
 		return fmt.Errorf("%s without a lease", e.Kind)

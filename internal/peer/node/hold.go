@@ -99,7 +99,7 @@ var errLostByProgram = errors.New("its client had already given it up as lost")
 // recorded is e, or that the hold is lost if its context has ended by time, or it was lost
 // to whom its caller has got it for.
 func (n *Node) leave(h *Hold, cause error, e trace.Event) {
-	e.Token, e.Took = h.token, n.at.Sub(h.since)
+	e.Token, e.Took, e.Hidden = h.token, n.at.Sub(h.since), h.Hidden()
 	before := h.Cause()
 	if cause != context.Canceled {
 		before = h.Drop(cause) // else it is the caller that leaves, and knows

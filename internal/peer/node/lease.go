@@ -99,7 +99,7 @@ func (n *Node) extend(o *algo.Output) {
 	h := n.holder(o, "extends")
 	left := n.left(h.Until())
 	if h.Extend(o.Deadline, n.margin(), n.now) {
-		n.record(trace.Event{Kind: trace.Extend, Lock: o.Lock, Token: h.token, Lease: n.left(o.Deadline), Took: left, Reason: n.reason(o.Why)})
+		n.record(trace.Event{Kind: trace.Extend, Lock: o.Lock, Token: h.token, Lease: n.left(o.Deadline), Took: left, Hidden: h.Hidden(), Reason: n.reason(o.Why)})
 		if h.carried != nil {
 			h.carried.renewed()
 		}
@@ -130,7 +130,7 @@ func (n *Node) lose(o *algo.Output) {
 // drop forgets a hold that the process has forgotten. A carried one is not recorded as lost,
 // since it may have moved. The next waiter's request is opened by settle.
 func (n *Node) drop(h *Hold, cause error, reason string) {
-	e := trace.Event{Kind: trace.Lost, Lock: h.name, Token: h.token, Took: n.at.Sub(h.since), Reason: reason}
+	e := trace.Event{Kind: trace.Lost, Lock: h.name, Token: h.token, Took: n.at.Sub(h.since), Reason: reason, Hidden: h.Hidden()}
 	if h.carried != nil {
 		e.Kind, h.carried.letGo = trace.LetGo, true
 	}

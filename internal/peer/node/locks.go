@@ -172,7 +172,7 @@ func (n *Node) openNext(l *lock) bool {
 	l.told = l.requested
 	l.stamp = n.clock.Now() + 1 // the step's
 	share := l.waiters[0].hold.about.Share
-	n.step(algo.Input{Kind: algo.Acquire, Lock: l.name, Share: share, Others: l.alike()}, trace.Event{Kind: trace.Request, Share: share})
+	n.step(algo.Input{Kind: algo.Acquire, Lock: l.name, Share: share, Others: l.alike()}, trace.Event{Kind: trace.Request, Share: share, Hidden: l.waiters[0].unlisted})
 	n.together(l)
 	n.try(l)
 	return true
@@ -185,10 +185,11 @@ func (n *Node) grant(o *algo.Output) {
 		h.hidden.Store(true)
 	}
 	if w := l.waiters[0]; !w.asked { // it has joined another one's request
-		n.record(trace.Event{Kind: trace.Request, Lock: o.Lock, Share: w.hold.about.Share, Waited: n.at.Sub(w.hold.since)})
+		n.record(trace.Event{Kind: trace.Request, Lock: o.Lock, Share: w.hold.about.Share, Waited: n.at.Sub(w.hold.since), Hidden: w.unlisted})
 	}
 	if n.cfg.Recorder != nil {
 		e := trace.Event{Kind: trace.Enter, Lock: o.Lock, Token: o.Token, Lowest: o.Lowest, Share: l.waiters[0].hold.about.Share, Lease: n.left(o.Deadline), Reason: n.reason(o.Why)}
+		e.Hidden = l.waiters[0].hold.Hidden()
 		if l.freed != algo.Never {
 			e.Took = time.Duration(max(1, n.now.Sub(l.freed)))
 		}
@@ -256,7 +257,7 @@ func (n *Node) abandon(w *waiter, why error) error {
 	n.notify(l.name)
 	if i == 0 && l.open && (len(l.waiters) == 0 || l.waiters[0].hold.about.Share != w.hold.about.Share) {
 		l.open = false
-		n.step(algo.Input{Kind: algo.Cancel, Lock: l.name}, trace.Event{Kind: trace.Cancel})
+		n.step(algo.Input{Kind: algo.Cancel, Lock: l.name}, trace.Event{Kind: trace.Cancel, Hidden: w.unlisted})
 		n.openNext(l)
 	} else if l.open {
 		l.waiters[0].asked = true // it may go on with the request of the first one

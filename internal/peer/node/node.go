@@ -107,8 +107,9 @@ type Node struct {
 	resuming  map[move]*waiter // These tickets wait for a verdict.
 	withdrawn []*Hold          // These were resumed in this step, for callers that have left.
 
-	expiry expiry
-	parked map[string][]*parked // by lock, in the order in which they came
+	expiry  expiry
+	visited map[string]bool      // locks whose latest request here was hidden; only for the log
+	parked  map[string][]*parked // by lock, in the order in which they came
 
 	agreement agreement
 	abstained bool         // Its abstention after the start, if there was one, is over.

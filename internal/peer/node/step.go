@@ -211,6 +211,9 @@ func (n *Node) record(e trace.Event) {
 	n.event.Peer = n.self
 	n.event.Incarnation = n.cfg.Setup.Incarnation
 	n.event.Clock = n.clock.Now()
+	if n.words && e.Lock != "" && n.leaser != nil {
+		n.tone(&n.event)
+	}
 	n.cfg.Recorder.Record(&n.event)
 	n.recorded = true
 }

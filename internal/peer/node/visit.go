@@ -54,6 +54,7 @@ func (h *Hold) Admit(under *reservation.Reservation) {
 	case reservation.Plain, reservation.ToStep:
 		h.hidden.Store(false)
 		n.notify(h.name)
+		h.recordAdmission()
 	}
 }
 
@@ -85,8 +86,11 @@ func (h *Hold) Reserve(ctx context.Context, c reservation.Change) error {
 		short.Ended = ""
 		written, err = h.writeReservation(ctx, short)
 	}
-	if err != nil || !c.Removes(written) {
+	if err != nil {
 		return err
+	}
+	if h.recordChange(c, written); !c.Removes(written) {
+		return nil
 	}
 	return h.Remember(ctx, func(m *memo.Memo) error {
 		m.Reservation = nil

@@ -85,8 +85,8 @@ func (l *listing) fill(ctx context.Context, q algo.Query, visible func(lock stri
 			return view.Jobs{}, "", err
 		}
 		for _, m := range memos {
-			if len(l.list.Jobs) == maxJobs {
-				next = l.list.Jobs[maxJobs-1].Name
+			if n := len(l.list.Jobs); n+len(l.reserved)/4 >= maxJobs { // A reservation adds up to a quarter to a job.
+				next = l.list.Jobs[n-1].Name
 				break
 			}
 			if visible(m.Lock) {
@@ -97,6 +97,7 @@ func (l *listing) fill(ctx context.Context, q algo.Query, visible func(lock stri
 	if err := l.findEnded(ctx, q); err != nil {
 		return view.Jobs{}, "", err
 	}
+	l.addReservations(ctx)
 	if l.list.Silent = s.silentVoters(); s.doubt != nil {
 		l.list.Incomplete, l.list.Stale = s.doubt.Error(), true
 	}
@@ -109,6 +110,8 @@ type listing struct {
 	list view.Jobs
 	open map[string]openRun // by lock
 	text []byte             // the memo that was summarized last
+
+	reserved []int // the jobs in the list whose locks are reserved
 }
 
 func (l *listing) summarize(kept algo.LockMemo) (memo.Summary, error) {
@@ -129,11 +132,42 @@ func (l *listing) add(kept algo.LockMemo) {
 	case err != nil:
 		l.list.Incomplete = fmt.Sprintf("lock %q: %v", kept.Lock, err)
 	case m.IsJob(l.list.At):
-		if token := m.BegunBy(); token != 0 {
+		r := m.Reservation()
+		if r != nil {
+			l.reserved = append(l.reserved, len(l.list.Jobs))
+		}
+		// A run with a long lease lasts as long as its reservation, wherever its holder is.
+		if token := m.BegunBy(); token != 0 && (r == nil || r.Token != token) {
 			l.open[kept.Lock] = openRun{len(l.list.Jobs), token}
 		}
 		l.list.Jobs = append(l.list.Jobs, m.Job(kept.Lock, m.BegunBy(), l.list.At))
 	}
+}
+
+// addReservations takes the reservations from views, since only the voters' timers know the time left.
+func (l *listing) addReservations(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	added := func(v *view.View, i int) bool {
+		j := &l.list.Jobs[i]
+		if h := v.Lock(j.Name).Holder; h != nil && h.Reservation != nil {
+			j.Reservation = h.Reservation
+			j.Reservation.Until = j.Reservation.Until.Add(-l.Node.ClockAhead()) // The list has the voters' time.
+		}
+		return j.Reservation != nil
+	}
+	if len(l.reserved) > 1 {
+		v, _ := l.Look(ctx, "") // After an error, the view has no holder.
+		l.reserved = slices.DeleteFunc(l.reserved, func(i int) bool { return added(&v, i) })
+	}
+	var all sync.WaitGroup
+	for _, i := range l.reserved[:min(len(l.reserved), lookupBatch)] {
+		all.Go(func() {
+			v, _ := l.Look(ctx, l.list.Jobs[i].Name)
+			added(&v, i)
+		})
+	}
+	all.Wait()
 }
 
 // findEnded corrects the jobs whose runs have ended without a result. A run that has ended with one
@@ -199,13 +233,10 @@ func (l *listing) dropRunning(ctx context.Context) error {
 func (l *listing) running(v *view.View, lock string) bool {
 	r := l.open[lock]
 	seen := v.Lock(lock)
-	if h := seen.Holder; h != nil && h.IsReservation() && algo.Token(h.Token) < r.token { // The run was a step.
-		if seen.Holder = nil; len(v.Silent) > 0 {
-			l.markUnknown(lock)
-			return true
-		}
-	}
 	hidden := seen.Holder == nil && (v.Incomplete != "" || seen.Lent != nil)
+	if h := seen.Holder; h != nil && h.IsReservation() && algo.Token(h.Token) < r.token { // The run was a step.
+		seen.Holder, hidden = nil, len(v.Silent) > 0
+	}
 	if !hidden && !mayGoOn(seen, r.token, l.list.Jobs[r.index].Running) {
 		return false
 	}

@@ -941,6 +941,7 @@ type Job struct {
 	Unknown       *Run                   `protobuf:"bytes,22,opt,name=unknown,proto3" json:"unknown,omitempty"`                                   // a run without a result, if the peers that answer cannot tell whether it goes on
 	ExhaustedKeys uint32                 `protobuf:"varint,23,opt,name=exhausted_keys,json=exhaustedKeys,proto3" json:"exhausted_keys,omitempty"` // how many keys that are no periods have failed, and have no attempts left
 	ExhaustedKey  string                 `protobuf:"bytes,24,opt,name=exhausted_key,json=exhaustedKey,proto3" json:"exhausted_key,omitempty"`     // the latest of them
+	Reservation   *Reservation           `protobuf:"bytes,25,opt,name=reservation,proto3" json:"reservation,omitempty"`                           // of the job's lock
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1143,6 +1144,98 @@ func (x *Job) GetExhaustedKey() string {
 	return ""
 }
 
+func (x *Job) GetReservation() *Reservation {
+	if x != nil {
+		return x.Reservation
+	}
+	return nil
+}
+
+// Reservation is a long lease or a detached lock.
+type Reservation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Token         uint64                 `protobuf:"varint,1,opt,name=token,proto3" json:"token,omitempty"`
+	Label         string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"`
+	Renewed       *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=renewed,proto3" json:"renewed,omitempty"`
+	Until         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=until,proto3" json:"until,omitempty"` // when the voters free the lock, unless the reservation is renewed
+	Ended         string                 `protobuf:"bytes,6,opt,name=ended,proto3" json:"ended,omitempty"` // why it can no longer be renewed, if so
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Reservation) Reset() {
+	*x = Reservation{}
+	mi := &file_conch_v1_memo_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Reservation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Reservation) ProtoMessage() {}
+
+func (x *Reservation) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_memo_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Reservation.ProtoReflect.Descriptor instead.
+func (*Reservation) Descriptor() ([]byte, []int) {
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Reservation) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
+func (x *Reservation) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *Reservation) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *Reservation) GetRenewed() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Renewed
+	}
+	return nil
+}
+
+func (x *Reservation) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
+func (x *Reservation) GetEnded() string {
+	if x != nil {
+		return x.Ended
+	}
+	return ""
+}
+
 // History lists what a lock remembers about the runs of its job.
 type History struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1154,7 +1247,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_conch_v1_memo_proto_msgTypes[11]
+	mi := &file_conch_v1_memo_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1166,7 +1259,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[11]
+	mi := &file_conch_v1_memo_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1179,7 +1272,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{11}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *History) GetRuns() []*HistoryEntry {
@@ -1211,7 +1304,7 @@ type HistoryEntry struct {
 
 func (x *HistoryEntry) Reset() {
 	*x = HistoryEntry{}
-	mi := &file_conch_v1_memo_proto_msgTypes[12]
+	mi := &file_conch_v1_memo_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1223,7 +1316,7 @@ func (x *HistoryEntry) String() string {
 func (*HistoryEntry) ProtoMessage() {}
 
 func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_memo_proto_msgTypes[12]
+	mi := &file_conch_v1_memo_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1236,7 +1329,7 @@ func (x *HistoryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEntry.ProtoReflect.Descriptor instead.
 func (*HistoryEntry) Descriptor() ([]byte, []int) {
-	return file_conch_v1_memo_proto_rawDescGZIP(), []int{12}
+	return file_conch_v1_memo_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *HistoryEntry) GetRun() *Run {
@@ -1368,7 +1461,7 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x06cutoff\x18\x04 \x01(\fR\x06cutoff\x12\x19\n" +
 	"\blast_key\x18\x05 \x01(\tR\alastKey\x12\x16\n" +
 	"\x06newest\x18\x06 \x01(\fR\x06newest\x12\x1a\n" +
-	"\breopened\x18\a \x01(\fR\breopened\"\xcc\x06\n" +
+	"\breopened\x18\a \x01(\fR\breopened\"\x85\a\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bschedule\x18\x02 \x01(\tR\bschedule\x12'\n" +
@@ -1395,7 +1488,15 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\tunchecked\x18\x15 \x01(\v2\r.conch.v1.RunR\tunchecked\x12'\n" +
 	"\aunknown\x18\x16 \x01(\v2\r.conch.v1.RunR\aunknown\x12%\n" +
 	"\x0eexhausted_keys\x18\x17 \x01(\rR\rexhaustedKeys\x12#\n" +
-	"\rexhausted_key\x18\x18 \x01(\tR\fexhaustedKey\"S\n" +
+	"\rexhausted_key\x18\x18 \x01(\tR\fexhaustedKey\x127\n" +
+	"\vreservation\x18\x19 \x01(\v2\x15.conch.v1.ReservationR\vreservation\"\xe9\x01\n" +
+	"\vReservation\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x14\n" +
+	"\x05label\x18\x02 \x01(\tR\x05label\x120\n" +
+	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x124\n" +
+	"\arenewed\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\arenewed\x120\n" +
+	"\x05until\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x14\n" +
+	"\x05ended\x18\x06 \x01(\tR\x05ended\"S\n" +
 	"\aHistory\x12*\n" +
 	"\x04runs\x18\x01 \x03(\v2\x16.conch.v1.HistoryEntryR\x04runs\x12\x1c\n" +
 	"\texhausted\x18\x02 \x03(\tR\texhausted\"\xc0\x01\n" +
@@ -1419,7 +1520,7 @@ func file_conch_v1_memo_proto_rawDescGZIP() []byte {
 	return file_conch_v1_memo_proto_rawDescData
 }
 
-var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_conch_v1_memo_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_conch_v1_memo_proto_goTypes = []any{
 	(*Memo)(nil),                  // 0: conch.v1.Memo
 	(*StoredReservation)(nil),     // 1: conch.v1.StoredReservation
@@ -1432,10 +1533,11 @@ var file_conch_v1_memo_proto_goTypes = []any{
 	(*Attempt)(nil),               // 8: conch.v1.Attempt
 	(*Forgotten)(nil),             // 9: conch.v1.Forgotten
 	(*Job)(nil),                   // 10: conch.v1.Job
-	(*History)(nil),               // 11: conch.v1.History
-	(*HistoryEntry)(nil),          // 12: conch.v1.HistoryEntry
-	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 14: google.protobuf.Duration
+	(*Reservation)(nil),           // 11: conch.v1.Reservation
+	(*History)(nil),               // 12: conch.v1.History
+	(*HistoryEntry)(nil),          // 13: conch.v1.HistoryEntry
+	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 15: google.protobuf.Duration
 }
 var file_conch_v1_memo_proto_depIdxs = []int32{
 	7,  // 0: conch.v1.Memo.runs:type_name -> conch.v1.Run
@@ -1447,37 +1549,41 @@ var file_conch_v1_memo_proto_depIdxs = []int32{
 	3,  // 6: conch.v1.Memo.past_pauses:type_name -> conch.v1.Span
 	4,  // 7: conch.v1.Memo.limit:type_name -> conch.v1.Limit
 	1,  // 8: conch.v1.Memo.reservation:type_name -> conch.v1.StoredReservation
-	13, // 9: conch.v1.Pause.since:type_name -> google.protobuf.Timestamp
-	13, // 10: conch.v1.Pause.until:type_name -> google.protobuf.Timestamp
-	13, // 11: conch.v1.Span.since:type_name -> google.protobuf.Timestamp
-	13, // 12: conch.v1.Span.until:type_name -> google.protobuf.Timestamp
+	14, // 9: conch.v1.Pause.since:type_name -> google.protobuf.Timestamp
+	14, // 10: conch.v1.Pause.until:type_name -> google.protobuf.Timestamp
+	14, // 11: conch.v1.Span.since:type_name -> google.protobuf.Timestamp
+	14, // 12: conch.v1.Span.until:type_name -> google.protobuf.Timestamp
 	5,  // 13: conch.v1.Limit.counts:type_name -> conch.v1.Count
-	14, // 14: conch.v1.Schedule.grace:type_name -> google.protobuf.Duration
-	13, // 15: conch.v1.Schedule.since:type_name -> google.protobuf.Timestamp
-	13, // 16: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
-	14, // 17: conch.v1.Run.took:type_name -> google.protobuf.Duration
+	15, // 14: conch.v1.Schedule.grace:type_name -> google.protobuf.Duration
+	14, // 15: conch.v1.Schedule.since:type_name -> google.protobuf.Timestamp
+	14, // 16: conch.v1.Run.at:type_name -> google.protobuf.Timestamp
+	15, // 17: conch.v1.Run.took:type_name -> google.protobuf.Duration
 	7,  // 18: conch.v1.Attempt.run:type_name -> conch.v1.Run
-	13, // 19: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
-	13, // 20: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
-	13, // 21: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
+	14, // 19: conch.v1.Attempt.since:type_name -> google.protobuf.Timestamp
+	14, // 20: conch.v1.Attempt.after:type_name -> google.protobuf.Timestamp
+	14, // 21: conch.v1.Forgotten.horizon:type_name -> google.protobuf.Timestamp
 	7,  // 22: conch.v1.Job.success:type_name -> conch.v1.Run
 	8,  // 23: conch.v1.Job.failure:type_name -> conch.v1.Attempt
 	7,  // 24: conch.v1.Job.running:type_name -> conch.v1.Run
-	13, // 25: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
-	14, // 26: conch.v1.Job.grace:type_name -> google.protobuf.Duration
-	13, // 27: conch.v1.Job.next:type_name -> google.protobuf.Timestamp
-	13, // 28: conch.v1.Job.last_missed:type_name -> google.protobuf.Timestamp
+	14, // 25: conch.v1.Job.due:type_name -> google.protobuf.Timestamp
+	15, // 26: conch.v1.Job.grace:type_name -> google.protobuf.Duration
+	14, // 27: conch.v1.Job.next:type_name -> google.protobuf.Timestamp
+	14, // 28: conch.v1.Job.last_missed:type_name -> google.protobuf.Timestamp
 	2,  // 29: conch.v1.Job.pause:type_name -> conch.v1.Pause
 	7,  // 30: conch.v1.Job.unchecked:type_name -> conch.v1.Run
 	7,  // 31: conch.v1.Job.unknown:type_name -> conch.v1.Run
-	12, // 32: conch.v1.History.runs:type_name -> conch.v1.HistoryEntry
-	7,  // 33: conch.v1.HistoryEntry.run:type_name -> conch.v1.Run
-	13, // 34: conch.v1.HistoryEntry.last:type_name -> google.protobuf.Timestamp
-	35, // [35:35] is the sub-list for method output_type
-	35, // [35:35] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	11, // 32: conch.v1.Job.reservation:type_name -> conch.v1.Reservation
+	14, // 33: conch.v1.Reservation.since:type_name -> google.protobuf.Timestamp
+	14, // 34: conch.v1.Reservation.renewed:type_name -> google.protobuf.Timestamp
+	14, // 35: conch.v1.Reservation.until:type_name -> google.protobuf.Timestamp
+	13, // 36: conch.v1.History.runs:type_name -> conch.v1.HistoryEntry
+	7,  // 37: conch.v1.HistoryEntry.run:type_name -> conch.v1.Run
+	14, // 38: conch.v1.HistoryEntry.last:type_name -> google.protobuf.Timestamp
+	39, // [39:39] is the sub-list for method output_type
+	39, // [39:39] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_memo_proto_init() }
@@ -1492,7 +1598,7 @@ func file_conch_v1_memo_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_memo_proto_rawDesc), len(file_conch_v1_memo_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -605,91 +605,6 @@ func (x *Holder) GetReservation() *Reservation {
 	return nil
 }
 
-// Reservation is a long lease or a detached lock.
-type Reservation struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Token         uint64                 `protobuf:"varint,1,opt,name=token,proto3" json:"token,omitempty"`
-	Label         string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
-	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"`
-	Renewed       *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=renewed,proto3" json:"renewed,omitempty"`
-	Until         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=until,proto3" json:"until,omitempty"` // when the voters free the lock, unless the reservation is renewed
-	Ended         string                 `protobuf:"bytes,6,opt,name=ended,proto3" json:"ended,omitempty"` // why it can no longer be renewed, if so
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Reservation) Reset() {
-	*x = Reservation{}
-	mi := &file_conch_v1_views_proto_msgTypes[8]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Reservation) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Reservation) ProtoMessage() {}
-
-func (x *Reservation) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[8]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Reservation.ProtoReflect.Descriptor instead.
-func (*Reservation) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{8}
-}
-
-func (x *Reservation) GetToken() uint64 {
-	if x != nil {
-		return x.Token
-	}
-	return 0
-}
-
-func (x *Reservation) GetLabel() string {
-	if x != nil {
-		return x.Label
-	}
-	return ""
-}
-
-func (x *Reservation) GetSince() *timestamppb.Timestamp {
-	if x != nil {
-		return x.Since
-	}
-	return nil
-}
-
-func (x *Reservation) GetRenewed() *timestamppb.Timestamp {
-	if x != nil {
-		return x.Renewed
-	}
-	return nil
-}
-
-func (x *Reservation) GetUntil() *timestamppb.Timestamp {
-	if x != nil {
-		return x.Until
-	}
-	return nil
-}
-
-func (x *Reservation) GetEnded() string {
-	if x != nil {
-		return x.Ended
-	}
-	return ""
-}
-
 type Waiter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
@@ -705,7 +620,7 @@ type Waiter struct {
 
 func (x *Waiter) Reset() {
 	*x = Waiter{}
-	mi := &file_conch_v1_views_proto_msgTypes[9]
+	mi := &file_conch_v1_views_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -717,7 +632,7 @@ func (x *Waiter) String() string {
 func (*Waiter) ProtoMessage() {}
 
 func (x *Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[9]
+	mi := &file_conch_v1_views_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -730,7 +645,7 @@ func (x *Waiter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiter.ProtoReflect.Descriptor instead.
 func (*Waiter) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{9}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Waiter) GetPeer() string {
@@ -792,7 +707,7 @@ type Lent struct {
 
 func (x *Lent) Reset() {
 	*x = Lent{}
-	mi := &file_conch_v1_views_proto_msgTypes[10]
+	mi := &file_conch_v1_views_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -804,7 +719,7 @@ func (x *Lent) String() string {
 func (*Lent) ProtoMessage() {}
 
 func (x *Lent) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[10]
+	mi := &file_conch_v1_views_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -817,7 +732,7 @@ func (x *Lent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lent.ProtoReflect.Descriptor instead.
 func (*Lent) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{10}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Lent) GetPeer() string {
@@ -846,7 +761,7 @@ type Silent struct {
 
 func (x *Silent) Reset() {
 	*x = Silent{}
-	mi := &file_conch_v1_views_proto_msgTypes[11]
+	mi := &file_conch_v1_views_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -858,7 +773,7 @@ func (x *Silent) String() string {
 func (*Silent) ProtoMessage() {}
 
 func (x *Silent) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[11]
+	mi := &file_conch_v1_views_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -871,7 +786,7 @@ func (x *Silent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Silent.ProtoReflect.Descriptor instead.
 func (*Silent) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{11}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Silent) GetPeer() string {
@@ -913,7 +828,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_conch_v1_views_proto_msgTypes[12]
+	mi := &file_conch_v1_views_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -925,7 +840,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[12]
+	mi := &file_conch_v1_views_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -938,7 +853,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{12}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AskRequest) GetLock() string {
@@ -971,7 +886,7 @@ type AskResponse struct {
 
 func (x *AskResponse) Reset() {
 	*x = AskResponse{}
-	mi := &file_conch_v1_views_proto_msgTypes[13]
+	mi := &file_conch_v1_views_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -983,7 +898,7 @@ func (x *AskResponse) String() string {
 func (*AskResponse) ProtoMessage() {}
 
 func (x *AskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[13]
+	mi := &file_conch_v1_views_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -996,7 +911,7 @@ func (x *AskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskResponse.ProtoReflect.Descriptor instead.
 func (*AskResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{13}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AskResponse) GetHolder() *Holder {
@@ -1021,7 +936,7 @@ type EndRequest struct {
 
 func (x *EndRequest) Reset() {
 	*x = EndRequest{}
-	mi := &file_conch_v1_views_proto_msgTypes[14]
+	mi := &file_conch_v1_views_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1033,7 +948,7 @@ func (x *EndRequest) String() string {
 func (*EndRequest) ProtoMessage() {}
 
 func (x *EndRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[14]
+	mi := &file_conch_v1_views_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1046,7 +961,7 @@ func (x *EndRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRequest.ProtoReflect.Descriptor instead.
 func (*EndRequest) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{14}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *EndRequest) GetLock() string {
@@ -1094,7 +1009,7 @@ type EndResponse struct {
 
 func (x *EndResponse) Reset() {
 	*x = EndResponse{}
-	mi := &file_conch_v1_views_proto_msgTypes[15]
+	mi := &file_conch_v1_views_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1106,7 +1021,7 @@ func (x *EndResponse) String() string {
 func (*EndResponse) ProtoMessage() {}
 
 func (x *EndResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_views_proto_msgTypes[15]
+	mi := &file_conch_v1_views_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1119,7 +1034,7 @@ func (x *EndResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndResponse.ProtoReflect.Descriptor instead.
 func (*EndResponse) Descriptor() ([]byte, []int) {
-	return file_conch_v1_views_proto_rawDescGZIP(), []int{15}
+	return file_conch_v1_views_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *EndResponse) GetHolder() *Holder {
@@ -1187,14 +1102,7 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"\x05share\x18\t \x01(\tR\x05share\x12\x14\n" +
 	"\x05leads\x18\n" +
 	" \x01(\bR\x05leads\x127\n" +
-	"\vreservation\x18\v \x01(\v2\x15.conch.v1.ReservationR\vreservation\"\xe9\x01\n" +
-	"\vReservation\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x14\n" +
-	"\x05label\x18\x02 \x01(\tR\x05label\x120\n" +
-	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x124\n" +
-	"\arenewed\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\arenewed\x120\n" +
-	"\x05until\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x14\n" +
-	"\x05ended\x18\x06 \x01(\tR\x05ended\"\xc3\x01\n" +
+	"\vreservation\x18\v \x01(\v2\x15.conch.v1.ReservationR\vreservation\"\xc3\x01\n" +
 	"\x06Waiter\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -1246,7 +1154,7 @@ func file_conch_v1_views_proto_rawDescGZIP() []byte {
 	return file_conch_v1_views_proto_rawDescData
 }
 
-var file_conch_v1_views_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_conch_v1_views_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_conch_v1_views_proto_goTypes = []any{
 	(*GetViewRequest)(nil),        // 0: conch.v1.GetViewRequest
 	(*GetViewResponse)(nil),       // 1: conch.v1.GetViewResponse
@@ -1256,55 +1164,52 @@ var file_conch_v1_views_proto_goTypes = []any{
 	(*Warning)(nil),               // 5: conch.v1.Warning
 	(*Lock)(nil),                  // 6: conch.v1.Lock
 	(*Holder)(nil),                // 7: conch.v1.Holder
-	(*Reservation)(nil),           // 8: conch.v1.Reservation
-	(*Waiter)(nil),                // 9: conch.v1.Waiter
-	(*Lent)(nil),                  // 10: conch.v1.Lent
-	(*Silent)(nil),                // 11: conch.v1.Silent
-	(*AskRequest)(nil),            // 12: conch.v1.AskRequest
-	(*AskResponse)(nil),           // 13: conch.v1.AskResponse
-	(*EndRequest)(nil),            // 14: conch.v1.EndRequest
-	(*EndResponse)(nil),           // 15: conch.v1.EndResponse
-	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
-	(*Memo)(nil),                  // 17: conch.v1.Memo
+	(*Waiter)(nil),                // 8: conch.v1.Waiter
+	(*Lent)(nil),                  // 9: conch.v1.Lent
+	(*Silent)(nil),                // 10: conch.v1.Silent
+	(*AskRequest)(nil),            // 11: conch.v1.AskRequest
+	(*AskResponse)(nil),           // 12: conch.v1.AskResponse
+	(*EndRequest)(nil),            // 13: conch.v1.EndRequest
+	(*EndResponse)(nil),           // 14: conch.v1.EndResponse
+	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
+	(*Memo)(nil),                  // 16: conch.v1.Memo
+	(*Reservation)(nil),           // 17: conch.v1.Reservation
 	(*durationpb.Duration)(nil),   // 18: google.protobuf.Duration
 }
 var file_conch_v1_views_proto_depIdxs = []int32{
 	4,  // 0: conch.v1.GetViewResponse.view:type_name -> conch.v1.View
 	4,  // 1: conch.v1.WatchViewResponse.view:type_name -> conch.v1.View
-	16, // 2: conch.v1.View.at:type_name -> google.protobuf.Timestamp
+	15, // 2: conch.v1.View.at:type_name -> google.protobuf.Timestamp
 	6,  // 3: conch.v1.View.locks:type_name -> conch.v1.Lock
-	11, // 4: conch.v1.View.silent:type_name -> conch.v1.Silent
+	10, // 4: conch.v1.View.silent:type_name -> conch.v1.Silent
 	5,  // 5: conch.v1.View.warnings:type_name -> conch.v1.Warning
 	7,  // 6: conch.v1.Lock.holder:type_name -> conch.v1.Holder
-	9,  // 7: conch.v1.Lock.waiters:type_name -> conch.v1.Waiter
-	10, // 8: conch.v1.Lock.lent:type_name -> conch.v1.Lent
-	17, // 9: conch.v1.Lock.memo:type_name -> conch.v1.Memo
+	8,  // 7: conch.v1.Lock.waiters:type_name -> conch.v1.Waiter
+	9,  // 8: conch.v1.Lock.lent:type_name -> conch.v1.Lent
+	16, // 9: conch.v1.Lock.memo:type_name -> conch.v1.Memo
 	7,  // 10: conch.v1.Lock.sharers:type_name -> conch.v1.Holder
-	16, // 11: conch.v1.Holder.since:type_name -> google.protobuf.Timestamp
-	16, // 12: conch.v1.Holder.deadline:type_name -> google.protobuf.Timestamp
-	8,  // 13: conch.v1.Holder.reservation:type_name -> conch.v1.Reservation
-	16, // 14: conch.v1.Reservation.since:type_name -> google.protobuf.Timestamp
-	16, // 15: conch.v1.Reservation.renewed:type_name -> google.protobuf.Timestamp
-	16, // 16: conch.v1.Reservation.until:type_name -> google.protobuf.Timestamp
-	16, // 17: conch.v1.Waiter.since:type_name -> google.protobuf.Timestamp
-	16, // 18: conch.v1.Lent.until:type_name -> google.protobuf.Timestamp
-	16, // 19: conch.v1.Silent.since:type_name -> google.protobuf.Timestamp
-	7,  // 20: conch.v1.AskResponse.holder:type_name -> conch.v1.Holder
-	7,  // 21: conch.v1.EndResponse.holder:type_name -> conch.v1.Holder
-	18, // 22: conch.v1.EndResponse.wait:type_name -> google.protobuf.Duration
-	0,  // 23: conch.v1.Views.Get:input_type -> conch.v1.GetViewRequest
-	2,  // 24: conch.v1.Views.Watch:input_type -> conch.v1.WatchViewRequest
-	12, // 25: conch.v1.Views.Ask:input_type -> conch.v1.AskRequest
-	14, // 26: conch.v1.Views.End:input_type -> conch.v1.EndRequest
-	1,  // 27: conch.v1.Views.Get:output_type -> conch.v1.GetViewResponse
-	3,  // 28: conch.v1.Views.Watch:output_type -> conch.v1.WatchViewResponse
-	13, // 29: conch.v1.Views.Ask:output_type -> conch.v1.AskResponse
-	15, // 30: conch.v1.Views.End:output_type -> conch.v1.EndResponse
-	27, // [27:31] is the sub-list for method output_type
-	23, // [23:27] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	15, // 11: conch.v1.Holder.since:type_name -> google.protobuf.Timestamp
+	15, // 12: conch.v1.Holder.deadline:type_name -> google.protobuf.Timestamp
+	17, // 13: conch.v1.Holder.reservation:type_name -> conch.v1.Reservation
+	15, // 14: conch.v1.Waiter.since:type_name -> google.protobuf.Timestamp
+	15, // 15: conch.v1.Lent.until:type_name -> google.protobuf.Timestamp
+	15, // 16: conch.v1.Silent.since:type_name -> google.protobuf.Timestamp
+	7,  // 17: conch.v1.AskResponse.holder:type_name -> conch.v1.Holder
+	7,  // 18: conch.v1.EndResponse.holder:type_name -> conch.v1.Holder
+	18, // 19: conch.v1.EndResponse.wait:type_name -> google.protobuf.Duration
+	0,  // 20: conch.v1.Views.Get:input_type -> conch.v1.GetViewRequest
+	2,  // 21: conch.v1.Views.Watch:input_type -> conch.v1.WatchViewRequest
+	11, // 22: conch.v1.Views.Ask:input_type -> conch.v1.AskRequest
+	13, // 23: conch.v1.Views.End:input_type -> conch.v1.EndRequest
+	1,  // 24: conch.v1.Views.Get:output_type -> conch.v1.GetViewResponse
+	3,  // 25: conch.v1.Views.Watch:output_type -> conch.v1.WatchViewResponse
+	12, // 26: conch.v1.Views.Ask:output_type -> conch.v1.AskResponse
+	14, // 27: conch.v1.Views.End:output_type -> conch.v1.EndResponse
+	24, // [24:28] is the sub-list for method output_type
+	20, // [20:24] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_views_proto_init() }
@@ -1319,7 +1224,7 @@ func file_conch_v1_views_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_views_proto_rawDesc), len(file_conch_v1_views_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

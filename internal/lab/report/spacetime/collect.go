@@ -155,7 +155,7 @@ func (c *collector) show(p *peer, st *step, e *history.Merged, change history.Ch
 		if e.Share == (algo.Share{}) {
 			return false
 		}
-	case trace.Resume, trace.Exit, trace.Lost, trace.LetGo:
+	case trace.Resume, trace.Exit, trace.Lost, trace.LetGo, trace.Reserve, trace.Remove, trace.Expire:
 	case trace.Stop, trace.Crash:
 		c.close(&p.waiting, at, false)
 		c.open(&p.away, down, at)

@@ -122,6 +122,10 @@ func (m mark) word() string {
 		return "lets others in"
 	case trace.Cancel:
 		return "gives up"
+	case trace.Reserve:
+		return "reserves"
+	case trace.Remove, trace.Expire:
+		return "ends the reservation"
 	case trace.LetGo:
 		return "lets go"
 	case trace.Resume:
@@ -144,7 +148,7 @@ func (m mark) word() string {
 // worthTelling says that a mark belongs into a description.
 func (m mark) worthTelling() bool {
 	return m.kind == trace.Crash || m.kind == trace.Lost || m.kind == trace.Cancel || m.kind == trace.Extend ||
-		m.kind == trace.LetGo || m.kind == trace.Resume || m.again
+		m.kind == trace.LetGo || m.kind == trace.Resume || m.kind.ChangesReservation() || m.again
 }
 
 // said is the same in a sentence.

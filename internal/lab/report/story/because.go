@@ -58,7 +58,11 @@ func (t *tale) because() string {
 	if t.request.Waited > 0 {
 		text += fmt.Sprintf(" It had waited for %s with the request of another caller of %s.", length(t.request.Waited), t.enter.Peer)
 	}
-	return text + t.itTook() + t.wentAhead()
+	text += t.itTook() + t.wentAhead()
+	if t.request.Hidden {
+		text += " Any wait for the end of a reservation came before this request."
+	}
+	return text
 }
 
 // nobodyInside says so of the moment of the request, and how the last hold

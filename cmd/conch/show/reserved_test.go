@@ -1,0 +1,42 @@
+package show
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch/view"
+)
+
+func TestReservedLock(t *testing.T) {
+	now := time.Now()
+	r := &view.Reservation{Token: 7, Label: "build-17", Since: now.Add(-20 * time.Minute), Renewed: now.Add(-9 * time.Minute), Until: now.Add(21 * time.Minute)}
+	step := &view.Holder{Peer: "b", Token: 9, Label: "migrate", Since: now.Add(-time.Second), Deadline: now.Add(2 * time.Second), Reservation: r}
+	v := &view.View{At: now, Locks: []view.Lock{{Name: "deploy", Holder: &view.Holder{Peer: "a", Token: 7, Reservation: r}}, {Name: "my db", Holder: step}}}
+	var got strings.Builder
+	Locks(&got, v)
+	for _, l := range v.Locks {
+		Why(&got, v, l.Name)
+		fmt.Fprintln(&got, l.Explain(now))
+	}
+	const want = `LOCK    HELD AT     FOR  LEASE  TOKEN  WAITING  BY
+deploy  (reserved)  20m  21m    7      0        build-17
+my db   (reserved)  20m  21m    7      0        build-17
+        b           1s   2s     9               migrate
+deploy is reserved by build-17 (for 20m so far), and was last renewed 9m ago.
+It is free in 21m, unless it is renewed.
+  token  7
+If its work has stopped: conch unlock --force deploy --now --reason TEXT
+reserved for another 21m by build-17
+my db is reserved by build-17 (for 20m so far), and was last renewed 9m ago.
+It is free in 21m, unless it is renewed.
+  token  7
+  step   at b for 1s, with token 9: migrate
+If its work has stopped: conch unlock --force 'my db' --now --reason TEXT
+held by migrate at peer b for 1s; reserved for another 21m by build-17
+`
+	if got.String() != want {
+		t.Errorf("got\n%s\nwant\n%s", &got, want)
+	}
+}

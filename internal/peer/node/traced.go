@@ -1,0 +1,73 @@
+package node
+
+import (
+	"cmp"
+	"encoding/hex"
+
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/trace"
+)
+
+// This file has what traces and logs say about reservations.
+
+// tag stands for an owner in a trace.
+func tag(owner reservation.Hash) string { return hex.EncodeToString(owner[:8]) }
+
+// recordAdmission records that a hidden hold is given to its caller. n.mu is held.
+func (h *Hold) recordAdmission() {
+	e := trace.Event{Kind: trace.Admit, Lock: h.name, Token: h.token}
+	if h.claimed != nil {
+		e.Owner = tag(reservation.HashOf(h.claimed.Owner))
+	}
+	if !h.node.ended && h.inside() {
+		h.node.record(e)
+	}
+}
+
+// recordChange records the confirmed first write of a change. So a removal is in the trace before its
+// second write can let anybody in.
+func (h *Hold) recordChange(c reservation.Change, written *reservation.Reservation) {
+	n := h.node
+	if n.cfg.Recorder == nil || !c.Selects(written) {
+		return
+	}
+	e := trace.Event{Lock: h.name, Token: h.token, Owner: tag(written.Owner), Lease: written.Length, Reason: cmp.Or(c.Ended, written.Label)}
+	switch {
+	case c.Action == reservation.Begin:
+		e.Kind = trace.Reserve
+	case c.Action == reservation.Renew:
+		e.Kind = trace.Renew
+	case c.Action == reservation.Close:
+		e.Kind = trace.Close
+	case c.Nonce != 0:
+		e.Kind = trace.Expire
+	default:
+		e.Kind = trace.Remove
+	}
+	n.mu.Lock()
+	defer n.unlock()
+	if !n.ended {
+		n.record(e)
+	}
+}
+
+// tone marks the events of lines as hidden, and the messages that visits and polls cause as quiet. n.mu is held.
+func (n *Node) tone(e *trace.Event) {
+	switch {
+	case reservation.IsLine(e.Lock):
+		e.Hidden = true
+	case !n.agreement.config.Reserves():
+	case e.Message != nil, e.Kind == trace.Note && e.Token == 0:
+		e.Quiet = n.visited[e.Lock] && (!n.votes(n.self) || n.locks[e.Lock] != nil) || n.expiry.timers.Of(e.Lock) != nil
+	case e.Hidden:
+		if n.visited == nil || len(n.visited) >= maxVisited {
+			n.visited = make(map[string]bool)
+		}
+		n.visited[e.Lock] = true
+	case e.Kind == trace.Request, e.Kind == trace.Enter, e.Kind == trace.Admit:
+		delete(n.visited, e.Lock)
+	}
+}
+
+// maxVisited bounds Node.visited.
+const maxVisited = 1 << 14
