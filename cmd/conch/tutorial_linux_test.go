@@ -82,7 +82,7 @@ func TestTutorial(t *testing.T) {
 		t.Errorf("the tutorial says %q, but a terminal shows:\n%s", quoted, said)
 	}
 	alerts := page.cronJobs("alerts")
-	for _, line := range []string{page.block("job"), page.cronJobs("nightly")[0], alerts[0], alerts[1] + " || true"} {
+	for _, line := range []string{page.block("job"), page.cronJobs("nightly")[0], alerts[0], alerts[1]} {
 		if said := web2.run(0, line); said != "" {
 			t.Errorf("%s printed:\n%s", line, said)
 		}
@@ -90,7 +90,8 @@ func TestTutorial(t *testing.T) {
 	web3.says(0, page.block("jobs"), "nightly-report")
 
 	stop(t, third)
-	web1.await(alerts[1])
+	web1.await("! " + alerts[1])
+	web1.says(exit.False, alerts[1], "voter web3 is down")
 	page.shows("stop", web1.run(0, page.block("status")))
 	web1.run(1, "conch jobs forget nightly-report >/dev/null; echo 'exit 1' >>report.sh; "+page.block("job"))
 	web2.says(exit.False, alerts[0], "nightly-report failed on web1")
