@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -24,7 +25,7 @@ func decidesAlone(c algo.Configuration, name algo.PeerName) bool {
 
 // startAlone is round for the only voter.
 func (m *mover) startAlone(ctx context.Context, own algo.Member) error {
-	lost := m.hasLost(own.Addr) || m.AdvertiseDetected && m.lacks(own.Addr)
+	lost := m.hasLost(own.Addr) || m.isSetElsewhere(own)
 	if m.unconfirmed && !lost { // The address was only late, so the interface that Advertise names was not ready.
 		m.addr = own.Addr
 	}
@@ -33,7 +34,11 @@ func (m *mover) startAlone(ctx context.Context, own algo.Member) error {
 	if moves {
 		limit = askTime
 	}
-	switch err := m.askOriginal(ctx, own, limit); {
+	err := m.askOriginal(ctx, own, limit)
+	if err == nil && moves { // This may be a snapshot from before the original has made the same move.
+		err = m.askOriginal(ctx, relocate(own, m.addr).member(), glanceTime)
+	}
+	switch {
 	case err != nil:
 		return err
 	case m.unconfirmed:
@@ -42,6 +47,16 @@ func (m *mover) startAlone(ctx context.Context, own algo.Member) error {
 		m.Logger.Warn("the cluster's only voter has a new address. If this machine is a copy of another, the two hand out the same locks", "addr", m.addr, "before", own.Addr)
 	}
 	return context.Cause(ctx)
+}
+
+// isSetElsewhere reports whether the settings have another host than before, and the machine cannot show
+// that it has the recorded one. A template gives each copy its own host name or IP address.
+func (m *mover) isSetElsewhere(own algo.Member) bool {
+	if !m.given {
+		return m.listenSetting() != m.keys.Listen && own.Addr == m.keys.Had && m.lacks(own.Addr)
+	}
+	recorded := hostOf(own.Addr)
+	return !strings.EqualFold(hostOf(m.addr), recorded) && (!isIP(recorded) || m.AdvertiseDetected && m.lacks(own.Addr))
 }
 
 // namesIP reports whether the operator has written an IP address into Advertise. Any other value also
@@ -56,7 +71,7 @@ func (m *mover) confirms(own algo.Member) bool {
 	return m.namesIP() && hostOf(m.addr) != hostOf(own.Addr)
 }
 
-// askOriginal fails if another machine has the member's key at the recorded address. A copy that a
+// askOriginal fails if another machine has the member's key at own.Addr. A copy that a
 // recovery has made a separate cluster may run beside its original.
 func (m *mover) askOriginal(ctx context.Context, own algo.Member, limit time.Duration) error {
 	signer, _ := m.keys.authority(m.keys.CA)
@@ -90,7 +105,11 @@ func (m *mover) awaitOperator(own algo.Member) error {
 	if m.config.Recovered {
 		genuine += ", or you have just run conch voters recover here"
 	}
-	return obstacle(fmt.Sprintf("this machine does not have the address %s of %s. If it is a copy or a snapshot, do not confirm a new address, "+
+	problem := fmt.Sprintf("this machine does not have the address %s of %s", hostOf(own.Addr), own.Name)
+	if !m.lacks(own.Addr) {
+		problem = fmt.Sprintf("this machine advertises %s, but the address of %s is %s", hostOf(m.addr), own.Name, hostOf(own.Addr))
+	}
+	return obstacle(fmt.Sprintf("%s. If it is a copy or a snapshot, do not confirm a new address, "+
 		"or a lock can have two holders: stop its peer, %s. If %s, confirm the new address: %s",
-		hostOf(own.Addr), own.Name, startAgain, genuine, confirm))
+		problem, startAgain, genuine, confirm))
 }

@@ -140,3 +140,51 @@ func TestWaitingPeerFollowsItsDirectory(t *testing.T) {
 		}
 	})
 }
+
+// A template, such as --advertise $(hostname), gives each copy its own value.
+func TestTemplatesConfirmNothing(t *testing.T) {
+	for name, c := range map[string]struct{ original, twin conch.Config }{
+		"a host name": {conch.Config{Advertise: "a.example", Listen: ":7400"}, conch.Config{Advertise: "copy.example", Listen: ":7400"}},
+		"listen":      {conch.Config{Advertise: oldAddr, Listen: oldAddr}, conch.Config{Listen: newAddr}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				c.original.Name, c.twin.Name = "a", "a"
+				w.MoveTo("a", oldAddr)
+				must(w.Init(t.Context(), c.original))
+				must(0, w.tryOn("a", c.original))
+				w.Copy("a", "copy")
+				w.MoveTo("copy", newAddr)
+				wantWaiting(t, w.tryOn("copy", c.twin), "--advertise")
+				c.twin.Advertise = newAddr
+				must(0, w.tryOn("copy", c.twin))
+			})
+		})
+	}
+}
+
+func TestDetectedAddressBehindNAT(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		cfg := conch.Config{Name: "a", Advertise: oldAddr, AdvertiseDetected: true, Listen: ":7400"}
+		must(w.Init(t.Context(), cfg))
+		if err := w.tryOn("a", cfg); err != nil {
+			t.Errorf("with an unchanged address: %v", err)
+		}
+		cfg.Advertise = newAddr
+		wantWaiting(t, w.tryOn("a", cfg), newAddr)
+	})
+}
+
+// The snapshot is from before a move, and gets the settings that have confirmed that move.
+func TestOnlyVoterAsksItsNewAddress(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		cfg := conch.Config{Name: "a", Advertise: oldAddr, Listen: ":7400"}
+		w.MoveTo("a", oldAddr)
+		must(w.Init(t.Context(), cfg))
+		w.Copy("a", "copy")
+		w.MoveTo("a", newAddr)
+		cfg.Advertise = newAddr
+		lock(t, must(w.try(cfg)))
+		wantRefusal(t, w.tryOn("copy", cfg), "Name", "runs at "+newAddr)
+	})
+}
