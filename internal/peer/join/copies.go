@@ -10,7 +10,7 @@ import (
 //
 // A member without a majority asks those who call from new addresses for their version, because it may
 // have missed their move. But copies that an operator has confirmed elsewhere have later versions, too. So
-// each such call is checked: if the caller's key also answers at its recorded address, the caller is a copy.
+// each such call is checked: if another process has the caller's key at its recorded address, the caller is a copy.
 
 // maxCopies is how many copies a member remembers.
 const maxCopies = 64
@@ -24,8 +24,13 @@ type knownCopy struct {
 // isCopy reports whether the machine with a member's key and address was seen to be a copy.
 func (k keys) isCopy(m algo.Member) bool { return slices.Contains(k.Copies, knownCopy{m.Key, m.Addr}) }
 
+// followsCopy reports whether a reply has a version in which a known copy is a member.
+func (k keys) followsCopy(r reply) bool {
+	return r.Configuration != nil && slices.ContainsFunc(r.Configuration.Members, k.isCopy)
+}
+
 // askSome checks the new calls, and returns the replies of some members and callers. It leaves out those
-// of copies, and of callers whose version has a copy as a member.
+// of copies, and of callers whose version may have a copy as a member.
 func (m *Member) askSome(c algo.Configuration, members, callers []algo.Member) []reply {
 	calls := slices.DeleteFunc(m.places.takeUnchecked(c), func(r relocation) bool { return m.ownKeys().isCopy(r.member()) })
 	originals := make([]algo.Member, len(calls))
@@ -34,19 +39,25 @@ func (m *Member) askSome(c algo.Configuration, members, callers []algo.Member) [
 	}
 	all := m.askAll(m.ctx, slices.Concat(originals, callers, members))
 	for i, call := range calls {
-		if all[i].Version > 0 {
+		if all[i].Version > 0 && !m.answersAt(call, all[i].Process) {
 			m.noteCopy(call)
 		}
 	}
 	k, fromCallers, replies := m.ownKeys(), all[len(calls):], all[len(calls)+len(callers):]
 	for i, caller := range callers {
 		r := fromCallers[i]
-		followsCopy := r.Configuration != nil && slices.ContainsFunc(r.Configuration.Members, k.isCopy)
-		if !k.isCopy(caller) && !followsCopy {
+		doubtful := !r.Listed && len(k.Copies) > 0 // A version that lacks this member is not shown to it.
+		if !k.isCopy(caller) && !k.followsCopy(r) && !doubtful {
 			replies = append(replies, r)
 		}
 	}
 	return slices.DeleteFunc(replies, func(r reply) bool { return r.Version == 0 })
+}
+
+// answersAt reports whether a process also answers at the address of a call, as on a machine with two addresses.
+func (m *Member) answersAt(call relocation, process uint64) bool {
+	r, ok := m.ask(m.ctx, call.To, hasKey(call.Key))
+	return ok && process != 0 && r.Process == process
 }
 
 func (m *Member) noteCopy(call relocation) {

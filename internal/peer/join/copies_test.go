@@ -32,6 +32,11 @@ func TestStagingDoesNotTakeOver(t *testing.T) {
 		"nothing else": func(*world) {},
 		"c restarts":   func(w *world) { w.stop("c"); w.start("", "c") },
 		"a new caller": func(w *world) { w.wall(false, "c", "b2") },
+		"a new caller removes c": func(w *world) {
+			w.wall(false, "c", "b2")
+			w.pass(30 * time.Second)
+			must(w.peers["a2"].Remove(w.t.Context(), conch.Removal{Name: "c"}, by()))
+		},
 		"staging removes c": func(w *world) {
 			w.wall(true, "c", "a2")
 			must(w.peers["a2"].Remove(w.t.Context(), conch.Removal{Name: "c"}, by()))
@@ -107,5 +112,56 @@ func TestMemberThatListensEverywhereMoves(t *testing.T) {
 		w.Move("c") // while it runs
 		w.startAgain("c")
 		w.wantWhole()
+	})
+}
+
+func TestNoCallerConfirmsAKnownCopy(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.three()
+		w.stop("b")
+		w.stage("a")
+		w.stage("b")
+		w.wall(false, "c", "a2")
+		w.pass(30 * time.Second)
+		w.wall(true, "c", "a")
+		w.wall(false, "c", "b2")
+		w.pass(30 * time.Second)
+		must(0, w.vouch("b2", "a", w.Addr("a2")))
+		if w.pass(time.Minute); w.config("c").Version != w.config("a").Version {
+			t.Errorf("c follows the copy of a at %s", w.entry("c", "a").Addr)
+		}
+	})
+}
+
+// The copies of a and b replace their originals for good, and have a majority without c.
+func TestOperatorLetsAMemberFollowCopies(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.three()
+		w.stage("a")
+		w.stage("b")
+		must(0, w.vouch("a2", "b", w.Addr("b2")))
+		w.wall(false, "c", "a2", "b2")
+		w.pass(30 * time.Second)
+		w.stop("a", "b")
+		w.pass(time.Minute)
+		if err := w.vouch("c", "a", w.Addr("a2")); err != nil {
+			t.Fatal(err)
+		}
+		lock(t, w.peers["c"])
+	})
+}
+
+func TestMemberWithTwoAddressesIsNoCopy(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		const addr = "d.example:7400"
+		w.three()
+		must(w.try(conch.Config{Name: "d", NoVote: true, Invitation: w.invite("a", conch.Invite{})}))
+		w.stop("d", "a", "b")
+		w.Alias(addr, "d")
+		must(w.try(conch.Config{Name: "d", Advertise: addr}))
+		w.pass(30 * time.Second)
+		if keys := must(w.Disk("c").ReadKeys()); strings.Contains(string(keys), addr) {
+			t.Error("c has stored that d is a copy")
+		}
 	})
 }
