@@ -56,9 +56,11 @@ func (m *Member) Invite(ctx context.Context, o Invite, by audit.Author) (string,
 		return "", err
 	}
 	var made *invite.Invitation
+	var madeAt string // The change that comes first may be the one that records this member's new address.
 	dead := m.cluster.Load().Survey().DeadKeys()
 	err = m.list(ctx, by, func(c algo.Configuration) (algo.Configuration, error) {
-		if made == nil || made.CA != c.CA {
+		if own, _ := c.Member(algo.PeerName(m.ownKeys().Name)); made == nil || made.CA != c.CA || madeAt != own.Addr {
+			madeAt = own.Addr
 			made = new(invite.New(invite.Prefer(via, m.addrs(living(c, dead)), invitedAddrs), c.CA, o.Reusable, time.Now()))
 		}
 		return voters.AddInvitation(c, listing(*made, uint32(max(o.Uses, 1)), via), time.Now())
