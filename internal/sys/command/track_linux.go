@@ -57,6 +57,7 @@ func (t *tracker) members(j job, all []process, marked func(process) bool) []pro
 		sessions[p.session] = true
 	}
 	delete(sessions, j.Session)
+	delete(sessions, -1) // /proc shows this session for every process that is being reaped.
 	isProven := identities(proven)
 	return family(all, func(p process) bool { return isProven[p.identity()] || sessions[p.session] })
 }

@@ -37,6 +37,7 @@ func TestMembers(t *testing.T) {
 		"reused by a daemon":            {known: su, all: []process{p(21, 1, 20, late)}},
 		"reused between two kills":      {known: su, ending: true, all: []process{p(20, 1, 20, late), p(21, 20, 20, late)}},
 		"a fork just before the kill":   {known: su, ending: true, all: []process{p(21, 1, 20, late)}, want: []int{21}},
+		"reaped during the look":        {known: su, all: []process{p(20, 0, -1, early), p(30, 0, -1, early), p(31, 30, 30, early)}, want: []int{20}},
 		"start times are unknown":       {known: []process{p(20, 1, 20, 0)}, all: []process{p(20, 1, 20, 0)}},
 	} {
 		seen := tracker{self: self, known: c.known, ending: c.ending}
