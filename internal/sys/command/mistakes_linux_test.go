@@ -59,6 +59,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"the runner's session is the job's", "Members", "tracker.members", "delete(sessions, j.Session)", ""},
 	{"the keeper ends what was there before", "Killed/after", "newJob", "len(t.strangers) == 0 &&", ""},
 	{"work beside an agent is not waited for", "AgentIsLeft", "runner.onlyAgents", "len(r.spec.awaited(left)) > 0", "len(r.spec.awaited(left)) == len(left)"},
+	{"work that an agent starts is not waited for", "WorkBehindAgent", "process.onlyKeepsKeys", "p.forked ||", "true ||"},
 	{"workers never get SIGTERM", "TerminatedLater", "runner.loop", "wake = earlier(wake, r.term.due)", ""},
 	{"SIGTERM comes twice", "OneSIGTERM", "runner.attend", "r.terminateRest()", "r.sendAll(unix.SIGTERM)"},
 	{"nohup is undone", "Ignored", "notifyOfJobSignals", "if !signal.Ignored(s) {", "if true {"},

@@ -20,6 +20,7 @@ type process struct {
 	handlers                    uint64 // has bit n-1 for signal n
 	name                        string
 	stopped, dead               bool
+	forked                      bool // It has not called exec since its fork.
 }
 
 // identity distinguishes a process from later ones with the same number.
@@ -63,6 +64,12 @@ func isAgent(name string) bool {
 	return slices.Contains([]string{"gpg-agent", "dirmngr", "keyboxd", "scdaemon", "ssh-agent"}, name)
 }
 
+// onlyKeepsKeys reports whether a process is an agent for good. In "ssh-agent work", the first
+// process forks the agent and then becomes the work. gpg-agent can do the same.
+func (p process) onlyKeepsKeys() bool {
+	return isAgent(p.name) && (p.forked || p.name != "ssh-agent" && p.name != "gpg-agent")
+}
+
 // awaited returns those of the job's processes that keep the run from ending.
 func (s Spec) awaited(job []process) []process {
 	program := s.Args[0]
@@ -74,7 +81,7 @@ func (s Spec) awaited(job []process) []process {
 	if isAgent(filepath.Base(program)) {
 		return job
 	}
-	return slices.DeleteFunc(slices.Clone(job), func(p process) bool { return isAgent(p.name) })
+	return slices.DeleteFunc(slices.Clone(job), process.onlyKeepsKeys)
 }
 
 // mayBeShell reports whether a program is a shell, or is unknown.

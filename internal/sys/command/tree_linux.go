@@ -226,8 +226,11 @@ func parseStat(line []byte) (p process, ok bool) {
 		}
 		*f.to = n
 	}
-	const starttime, sigcatch = 19, 31 // See proc_pid_stat(5).
+	const flags, starttime, sigcatch = 6, 19, 31 // See proc_pid_stat(5).
 	if len(fields) > sigcatch {
+		const forkNoExec = 0x40 // PF_FORKNOEXEC
+		bits, _ := strconv.ParseUint(string(fields[flags]), 10, 64)
+		p.forked = bits&forkNoExec != 0
 		p.started, _ = strconv.ParseUint(string(fields[starttime]), 10, 64)
 		p.handlers, _ = strconv.ParseUint(string(fields[sigcatch]), 10, 64)
 	}
