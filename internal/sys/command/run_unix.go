@@ -41,7 +41,7 @@ type runner struct {
 	apart     bool // and we have left it
 	early     int  // so many signals came before there was a command
 	exited    bool // the command has; others may be left
-	relieved  bool // a keeper watches over those, too
+	relieved  bool // a new keeper was started for those
 	result    Result
 
 	stopped   syscall.Signal // what has stopped the command, until that is dealt with
@@ -242,7 +242,7 @@ func (r *runner) loop(ctx context.Context) {
 		if over || r.leaves() {
 			return
 		}
-		if r.exited && !r.relieved {
+		if r.exited && !r.relieved && r.keeper.pid == 0 {
 			r.relieved = true
 			r.startKeeper()
 		}
@@ -372,8 +372,9 @@ func (r *runner) exit(status unix.WaitStatus) {
 	if r.spec.Service && !r.spec.CommandOnly && r.result.Code != 0 {
 		r.told = true
 	}
-	// Without a keeper, a look at our children tells at once whether anybody is left.
-	r.keeper.end()
+	if len(r.tree.orphans()) == 0 {
+		r.keeper.end() // Without a keeper, reap tells for certain whether anybody is left.
+	}
 	r.send(0) // is anybody left in the group?
 	r.rejoin()
 	r.warnAt = time.Now().Add(leftQuiet)
@@ -393,7 +394,7 @@ func (r *runner) typed(s syscall.Signal) bool {
 // command, one has to look, twice: in one look a process can slip away by a fork.
 func (r *runner) empty(none bool) bool {
 	if r.tree.adopts && len(r.tree.strangers) == 0 {
-		if r.keeper.pid == 0 || len(r.tree.survey()) > 0 {
+		if r.keeper.pid == 0 || len(r.tree.orphans()) > 0 || len(r.tree.survey()) > 0 {
 			return none
 		}
 		r.keeper.end()

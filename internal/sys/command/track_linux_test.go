@@ -1,6 +1,7 @@
 package command
 
 import (
+	"os"
 	"slices"
 	"testing"
 
@@ -46,4 +47,34 @@ func TestMembers(t *testing.T) {
 			t.Errorf("%s: the members are %v, want %v", name, got, c.want)
 		}
 	}
+}
+
+// A runner can be stopped or killed at any time, so background work is never without a keeper.
+func TestKeeperStaysForBackground(t *testing.T) {
+	if _, err := os.Stat("/proc/thread-self/children"); err != nil {
+		t.Skip("the kernel has no lists of children")
+	}
+	t.Parallel()
+	r := startRun(t, nil, "sh", "-c", `setsid sleep 1000 & echo $!; echo $$; wait`)
+	work, command := r.pid(), r.pid()
+	keeper := r.keeper(command)
+	_ = unix.Kill(command, unix.SIGKILL)
+	if r.warning(); state(keeper) == 0 {
+		t.Error("the keeper has ended with the command")
+	}
+	_ = unix.Kill(work, unix.SIGKILL)
+	r.wait()
+}
+
+func TestDeadKeeperIsReplacedForBackground(t *testing.T) {
+	t.Parallel()
+	r := startRun(t, nil, "sh", "-c", `setsid sleep 1000 & echo $!; echo $$; wait`)
+	work, command := r.pid(), r.pid()
+	keeper := r.keeper(command)
+	_ = unix.Kill(keeper, unix.SIGKILL)
+	eventually(t, "the keeper is reaped", func() bool { return state(keeper) == 0 })
+	_ = unix.Kill(command, unix.SIGKILL)
+	r.warning()
+	r.signal(unix.SIGKILL)
+	dies(t, work)
 }
