@@ -1,12 +1,15 @@
 package peer_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -94,6 +97,26 @@ func TestInterruptedHandOver(t *testing.T) {
 			defer hold.Unlock()
 			if note := must(hold.Note(f.t.Context())); string(note) != "row 4711" {
 				f.t.Errorf("%s reads the note %q", at, note)
+			}
+		}
+	})
+}
+
+// Neither a nor, at first, the new voter has the reservation, and a has not even heard of the mark.
+func TestInterruptedHandOverWithAReservation(t *testing.T) {
+	interruptHandOvers(t, func(f *fleet) func(string) {
+		if err := f.peers["b"].Mutex("deploy").Reservation("build").Acquire(f.t.Context(), time.Hour); err != nil {
+			f.t.Fatal(err)
+		}
+		return func(at string) {
+			ctx, cancel := context.WithTimeout(f.t.Context(), 5*ttl)
+			defer cancel()
+			deploy := f.peers[at].Mutex("deploy")
+			if _, err := deploy.TryLock(ctx); !errors.Is(err, conch.ErrTaken) {
+				f.t.Fatalf("a plain caller at %s gets %v, want ErrTaken", at, err)
+			}
+			if err := deploy.Reservation("build").Renew(ctx, time.Hour); err != nil {
+				f.t.Errorf("the owner cannot renew at %s: %v", at, err)
 			}
 		}
 	})

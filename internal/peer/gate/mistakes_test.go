@@ -31,6 +31,7 @@ func TestMistakes(t *testing.T) {
 		{"L9 keep the field", ".", "Pipeline", memo + "/Memo.Replace", "proto.Reset(&m.kept)", "proto.Reset(&m.kept); m.Reservation = nil"},
 
 		{"L1 the owner of the token tells the gate nothing", ".", "Pipeline", relay + "/owner.enter", "unlessEmpty(o.memo.value)", "nil"},
+		{"L1 the owner of the token takes an unknown memo for none", ".", "BlankVoterLetsNobodyIn", relay + "/owner.enter", "o.memo.state == unknown", "false"},
 		{"L1 ADMIT tells the gate nothing", ".", "ReadersWait", relay + "/Holder.enterAdmitted", "unlessEmpty(*s.memo)", "nil"},
 		{"L2 a visit makes two changes", ".", "LateReleaseFreesNothing", "../node/Hold.mayReserve", "h.claimed.change != c", "false"},
 		{"L4 a renewal within a step shortens", ".", "CallsInsideAStep", rules + "/Change.renew", "max(", "min("},
