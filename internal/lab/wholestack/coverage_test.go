@@ -151,6 +151,18 @@ func reachedWithLists() []string {
 	}
 }
 
+// reachedWithReservations returns what TestReservedStack must reach.
+func reachedWithReservations() []string {
+	list := []string{
+		"long lease", "lost lease", "leased job", "skipped job", "note", "step", "renewal", "renewal in a step", "release by the owner",
+		"expiry", "refused owner", "plain holder", "reader", "unconfirmed acquire that was stored", "write refused by most disks",
+	}
+	for _, fault := range outlastedFaults() {
+		list = append(list, "lease outlasts "+fault, "owner outlasts "+fault)
+	}
+	return list
+}
+
 // reachedByInvitation returns what only TestInvitedStack can reach.
 func reachedByInvitation() []string {
 	return []string{"join", "rejoin", "automatic replacement", "move", "crash in a move", "copy", "copy behind a partition", "early copy behind a partition"}

@@ -25,6 +25,11 @@
 // and crashes while it moves, or a copy of it starts at a new address, as does a snapshot from the time
 // when the founder was alone. Nobody vouches for any of them.
 //
+// TestReservedStack has shorter runs, with long leases and detached locks among plain holders and
+// readers. Its clocks drift, its voters change and lose their records, and writes stay unconfirmed.
+// Nobody may enter while an owner relies on its reservation, a long lease must survive the outages that
+// conch.WithLease names, and every reservation must end.
+//
 // The seed decides the cluster, the programs and the faults. It does not decide the order in which
 // goroutines run, so repeating a failure may take several runs of its seed:
 //

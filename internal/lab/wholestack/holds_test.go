@@ -15,6 +15,7 @@ const slots = 2
 type hold struct {
 	*conch.Hold
 	who        string
+	under      *detached // It is set for a step.
 	shared     bool
 	forced     bool // The operator has tried to end it.
 	overlapped bool // A hold that excludes it has begun, so it must have been lost.
@@ -24,10 +25,11 @@ type hold struct {
 type holds struct {
 	*journal
 
-	mu     sync.Mutex
-	inside map[string][]*hold
-	latest map[string]conch.Token // the highest token that a call has returned, by lock
-	whole  map[string]conch.Token // the same for exclusive holds
+	mu       sync.Mutex
+	inside   map[string][]*hold
+	latest   map[string]conch.Token // the highest token that a call has returned, by lock
+	whole    map[string]conch.Token // the same for exclusive holds
+	detached []*detached            // those that nobody else has entered since
 	// rolledBack is set once a voter has been restored from a snapshot, after which Conch promises
 	// nothing about tokens.
 	rolledBack bool
@@ -54,6 +56,7 @@ func (s *holds) enter(h *hold, before conch.Token) {
 	alive := h.Context().Err() == nil
 	if alive {
 		s.exclude(h)
+		s.supersede(lock, h.who, h.under)
 	}
 	if least := s.order(lock, token, before, h.shared, alive); token <= least && !s.rolledBack {
 		s.failf("%s gets token %d of %s after token %d", h.who, token, lock, least)

@@ -27,15 +27,26 @@ const (
 // foundCluster starts a cluster by invitation.
 func (r *run) foundCluster(t *testing.T) {
 	r.wanted = pick(r.rng, []int{3, 3, 3, 5})
-	logger := slog.New(slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	r.cluster = conchtest.NewInvited(t, 1, r.observe, func(c *conch.Config) {
-		c.TTL, c.VoterCount, c.ReplaceAfter, c.Logger = firstTTL, r.wanted, replaceAfter, logger
-	})
+	r.cluster = conchtest.NewInvited(t, 1, r.observe, r.configureInvited)
 	r.growFromFounder(t)
 	var err error
 	if r.invitation, err = r.cluster.Peer("a").Invite(t.Context(), conch.Invite{Reusable: true}, request()); err != nil {
 		t.Fatal(err)
 	}
+}
+
+func (r *run) configureInvited(c *conch.Config) {
+	c.TTL, c.VoterCount, c.ReplaceAfter = firstTTL, r.wanted, replaceAfter
+	c.Logger = slog.New(slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+// eraseDisk stops a voter, and makes it the empty machine.
+func (o *operator) eraseDisk(voter string) {
+	o.empty = voter
+	o.count("wipe")
+	o.stop(voter)
+	o.logf("* erase the disk of %s", voter)
+	o.cluster.Wipe(voter)
 }
 
 // beginEpisode may begin an episode with a lost disk, a new machine or a long outage. It reports
@@ -44,11 +55,7 @@ func (r *run) foundCluster(t *testing.T) {
 func (o *operator) beginEpisode() bool {
 	switch draw := o.rng.IntN(6); {
 	case draw < 2:
-		o.empty = pick(o.rng, o.voters())
-		o.count("wipe")
-		o.stop(o.empty)
-		o.logf("* erase the disk of %s", o.empty)
-		o.cluster.Wipe(o.empty)
+		o.eraseDisk(pick(o.rng, o.voters()))
 	case draw == 2 && len(o.names) < maxPeers:
 		o.empty = string(rune('a' + len(o.names)))
 	case draw < 5:

@@ -27,11 +27,11 @@ const (
 )
 
 func TestWholeStack(t *testing.T) {
-	playSeeds(t, seeds(longtest.Rounds(2, 32, 100), 371), false, reachedWithLists())
+	playSeeds(t, seeds(longtest.Rounds(2, 32, 100), 371), ordinary(false), append(reachedWithLists(), reachedEverywhere()...))
 }
 
 func TestInvitedStack(t *testing.T) {
-	playSeeds(t, seeds(longtest.Rounds(1, 12, 40), 107, 924), true, reachedByInvitation())
+	playSeeds(t, seeds(longtest.Rounds(1, 12, 40), 107, 924), ordinary(true), append(reachedByInvitation(), reachedEverywhere()...))
 }
 
 // seeds returns the first n seeds. Above the quick level, it adds those that have failed before.
@@ -53,12 +53,23 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// playSeeds plays runs, and checks that they have reached the usual mechanisms and some further ones.
-func playSeeds(t *testing.T, seeds []int, invited bool, further []string) {
+// scenario starts the cluster of a seed, and returns the function that plays its run.
+type scenario func(t *testing.T, seed uint64) (r *run, play func())
+
+// ordinary returns the scenario without reservations.
+func ordinary(invited bool) scenario {
+	return func(t *testing.T, seed uint64) (*run, func()) {
+		r := newRun(t, seed, invited)
+		return r, r.play
+	}
+}
+
+// playSeeds plays runs, and checks that they have reached the required mechanisms.
+func playSeeds(t *testing.T, seeds []int, start scenario, required []string) {
 	parent, reached := t, newCoverage()
 	t.Cleanup(func() {
 		if reached.log(t); reached.played == len(seeds) && longtest.Wanted() {
-			reached.require(t, append(further, reachedEverywhere()...))
+			reached.require(t, required)
 		}
 	})
 	for _, seed := range seeds {
@@ -73,9 +84,9 @@ func playSeeds(t *testing.T, seeds []int, invited bool, further []string) {
 				}
 			}()
 			synctest.Test(t, func(t *testing.T) {
-				r := newRun(t, uint64(seed), invited)
+				r, play := start(t, uint64(seed))
 				defer r.journal.report(t)
-				r.play()
+				play()
 				reached.add(r)
 			})
 		})
@@ -119,6 +130,12 @@ func newRun(t *testing.T, seed uint64, invited bool) *run {
 	} else {
 		r.cluster = conchtest.New(t, peers, r.observe, func(c *conch.Config) { c.Managed, c.TTL, c.Voters = r.managed, firstTTL, voters })
 	}
+	r.connect()
+	return r
+}
+
+// connect slows down the network of a new cluster, and adds the clients.
+func (r *run) connect() {
 	r.world = env.Open(r.cluster)
 	delay := 16 * time.Millisecond >> r.rng.IntN(4)
 	r.world.Delay(delay/4, delay)
@@ -128,7 +145,6 @@ func newRun(t *testing.T, seed uint64, invited bool) *run {
 	r.world.DelayClients(r.wires.delay)
 	r.addClient(shuffled(r.rng, r.names)...)
 	r.addClient(shuffled(r.rng, r.names)...)
-	return r
 }
 
 // observe lets the tracer follow a peer.
