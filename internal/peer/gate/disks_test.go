@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/sys/env"
 )
 
@@ -43,17 +46,13 @@ func TestBlankVoterLetsNobodyIn(t *testing.T) {
 
 func TestFailingDisks(t *testing.T) {
 	both(t, func(c cluster, at func(string) *conch.Mutex) {
-		fail := func(full bool) {
-			env.Open(c.Cluster).SetFull("a", full)
-			env.Open(c.Cluster).SetFull("b", full)
-		}
 		owner := at("d").Reservation("build")
 		c.want(owner.Acquire(c.soon(), time.Hour), nil)
 		lease := c.lock(c.Client("d").Mutex("leased"), conch.WithLease(4*ttl))
 		c.want(c.lock(c.Peer("c").Mutex("released"), conch.WithLease(time.Hour)).Unlock(), nil)
 		c.want(c.Peer("c").SetNote(c.soon(), "noted", 0, []byte("note"), operator), nil)
 
-		fail(true)
+		c.setFull(true, "a", "b")
 		rival, heir := c.rival(at("c")), c.rival(c.Peer("b").Mutex("leased"))
 		c.want(owner.Renew(c.soon(), time.Hour), conch.ErrNotesFull)
 		_, err := owner.Release(c.soon())
@@ -69,11 +68,46 @@ func TestFailingDisks(t *testing.T) {
 		}
 		c.waits(rival, 0)
 
-		fail(false)
+		c.setFull(false, "a", "b")
 		c.want(c.enters(heir, 6*ttl).Unlock(), nil)
 		c.waits(rival, ttl)
 		c.releases(owner, true)
 		c.want(c.enters(rival, ttl).Unlock(), nil)
 		c.tries(at("a"), nil, conch.WithLease(time.Hour))
 	})
+}
+
+// The disks take a write after they have refused it, while a rival keeps relay's token in use.
+func TestReservationEndsAfterARefusedWrite(t *testing.T) {
+	t.Parallel()
+	const length = 30 * time.Second
+	for name, write := range map[string]func(c cluster, v locker.PeerHold, fail func()) error{
+		"renewal": func(c cluster, v locker.PeerHold, fail func()) error {
+			fail()
+			return v.Reserve(c.soon(), reservation.Change{Action: reservation.Renew, Selector: build, Length: length})
+		},
+		"second write of a removal": func(c cluster, v locker.PeerHold, fail func()) error {
+			c.want(v.Reserve(c.soon(), change(reservation.Close)), nil)
+			fail()
+			return v.Remember(c.soon(), func(m *memo.Memo) error { m.Reservation = nil; return nil })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(c cluster) {
+				c.want(c.at("a").Reservation("build").Acquire(c.soon(), length), nil)
+				rival, v := c.rival(c.at("a")), c.visit(reservation.ToVisit)
+				c.want(write(c, v, func() { c.setFull(true, "a", "b", "c") }), conch.ErrNotesFull)
+				c.want(v.Release(), nil)
+				c.waits(rival, time.Second)
+				c.setFull(false, "a", "b", "c")
+				c.enters(rival, length+2*ttl)
+			})
+		})
+	}
+}
+
+func (c cluster) setFull(full bool, peers ...string) {
+	for _, peer := range peers {
+		env.Open(c.Cluster).SetFull(peer, full)
+	}
 }

@@ -19,6 +19,7 @@ func (g *Gate) Expire() {
 	defer removals.Wait()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	removals.Go(func() { g.checkObstacles(ctx) })
 	for list := g.node.AwaitExpiry(ctx); list != nil; list = g.node.AwaitExpiry(ctx) {
 		for _, x := range list {
 			removals.Go(func() { g.remove(ctx, x) })

@@ -30,11 +30,16 @@ type Gate struct {
 	node   *node.Node
 	voters Voters
 	room   room
+
+	obstacles chan obstacle
 }
 
 // New returns the gate of a node. The caller runs Expire.
 func New(n *node.Node, voters Voters) *Gate {
-	return &Gate{node: n, voters: voters, room: room{limit: quota.Limit{Max: maxReserved, Kept: keptReserved}, clients: make(map[string]int)}}
+	return &Gate{
+		node: n, voters: voters, obstacles: make(chan obstacle, maxObstacles),
+		room: room{limit: quota.Limit{Max: maxReserved, Kept: keptReserved}, clients: make(map[string]int)},
+	}
 }
 
 // Acquire is node.Node.Acquire behind the gate.
@@ -134,6 +139,9 @@ func (c *caller) judge(ctx context.Context, h *node.Hold) (*node.Hold, error) {
 	r, err := c.read(ctx, h)
 	if err == nil {
 		err = c.Claim.Admit(r)
+	}
+	if errors.Is(err, reservation.ErrReserved) {
+		c.report(obstacle{c.lock, r.Nonce})
 	}
 	if err == nil && r == nil && c.Claim.Purpose == reservation.ToBegin {
 		err = c.takeRoom(ctx, h)

@@ -37,6 +37,7 @@ func TestMistakes(t *testing.T) {
 		{"L4 a renewal within a step shortens", ".", "CallsInsideAStep", rules + "/Change.renew", "max(", "min("},
 		{"L4 a plain hold renews", ".", "FailedBeginIsNotRenewedInAPlainHold", rules + "/Change.renew", "w.Claim.Purpose == Plain", "false"},
 		{"L6 a restart forgets the timers", ".", "RestartsEndNoReservation", "../node/Start", "n.timeMemo(&setup.Memos[i])", "_ = i"},
+		{"L6 no voter times the memo before a refused write", ".", "ReservationEndsAfterARefusedWrite", "Gate.ensureTimed", "claim.Selects(stored)", "claim.Selects(stored) || true"},
 		{"L10 a reservation begins without the mark", ".", "NoReservationWithoutTheMark", "../node/Hold.mayReserve", "c.Action == reservation.Begin", "false"},
 		{"L12 a result does not wait", ".", "JobRidesOutAnOutage", "../../../Hold.record", "h.run.outlasts", "false"},
 	} {
