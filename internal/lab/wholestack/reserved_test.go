@@ -30,8 +30,9 @@ func TestReservedStack(t *testing.T) {
 // reservedRun is a run with long leases and detached locks.
 type reservedRun struct {
 	*operator
-	outages outages
-	slowest int64 // The peers' drift is this or this plus drift, and that of the clients is 0.
+	outages   outages
+	abandoned []string // locks
+	slowest   int64    // The peers' drift is this or this plus drift, and that of the clients is 0.
 }
 
 func withReservations(t *testing.T, seed uint64) (*run, func()) {
@@ -66,7 +67,7 @@ func (s *reservedRun) play() {
 	}
 	stop()
 	working.Wait()
-	for _, lock := range append(busyLocks(), leasedJob, pipelineLock, keptLease) {
+	for _, lock := range slices.Concat(busyLocks(), s.abandoned, []string{leasedJob, pipelineLock, keptLease}) {
 		p := s.inPeer("heir", pick(s.rng, s.names), nil, 0)
 		working.Go(func() { p.inherit(lock) })
 	}
@@ -74,6 +75,7 @@ func (s *reservedRun) play() {
 
 // outage begins with the given fault, adds random ones, and repairs all of them.
 func (s *reservedRun) outage(first func(voters []string)) {
+	s.abandon()
 	s.setClocks()
 	s.outages.toggle()
 	first(shuffled(s.rng, s.voters()))
@@ -84,6 +86,13 @@ func (s *reservedRun) outage(first func(voters []string)) {
 	s.mend()
 	s.outages.toggle()
 	s.repair()
+}
+
+// abandon reserves a lock that nobody uses again before the end of the run.
+func (s *reservedRun) abandon() {
+	lock := s.freshLock()
+	s.abandoned = append(s.abandoned, lock)
+	s.inPeer("operator", pick(s.rng, s.names), nil, 0).newPipeline(lock, longLease/4).begin(context.Background(), firstTTL/4)
 }
 
 // setClocks lets the clocks of some peers run faster than the others, by as much as the cluster allows.
