@@ -24,7 +24,7 @@ const (
 )
 
 func TestReservedStack(t *testing.T) {
-	playSeeds(t, seeds(longtest.Rounds(1, 15, 100)), withReservations, reachedWithReservations())
+	playSeeds(t, seeds(longtest.Rounds(1, 15, 100), 221), withReservations, reachedWithReservations())
 }
 
 // reservedRun is a run with long leases and detached locks.

@@ -88,6 +88,7 @@ func TestReservationEndsAfterARefusedWrite(t *testing.T) {
 		},
 		"second write of a removal": func(c cluster, v locker.PeerHold, fail func()) error {
 			c.want(v.Reserve(c.soon(), change(reservation.Close)), nil)
+			pass(time.Second) // The third voter stores the first write, too.
 			fail()
 			return v.Remember(c.soon(), func(m *memo.Memo) error { m.Reservation = nil; return nil })
 		},
