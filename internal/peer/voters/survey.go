@@ -190,7 +190,8 @@ func (s *Survey) spread() bool {
 
 // View returns the survey as programs see it.
 func (s *Survey) View() view.Voters {
-	v := view.Voters{Peer: string(s.Self), Version: s.Version, TTL: time.Duration(s.TTL), Survives: s.SpareVotes(), Fixed: s.fixed()}
+	v := view.Voters{Peer: string(s.Self), Version: s.Version, TTL: time.Duration(s.TTL), Fixed: s.fixed()}
+	v.Survives = max(s.Health().Survives, min(s.SpareVotes(), 0)) // A majority with blank voters can still change the voters.
 	v.Undecided, v.WantVoters, v.ReplaceAfter = s.undecided(), int(s.WantVoters), time.Duration(s.ReplaceAfter)
 	for _, m := range s.Members {
 		p := s.Peers[m.Name]
