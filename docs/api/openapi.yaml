@@ -1120,7 +1120,7 @@ components:
         running:
           $ref: "#/components/schemas/Run"
         failing:
-          description: "no run has succeeded since the failure"
+          description: "no run has succeeded since the failure, or a key has no attempts left"
           type: boolean
         due:
           description: "when the job becomes overdue if no further run succeeds"
@@ -1191,6 +1191,9 @@ components:
         reservation:
           description: "of the job's lock"
           $ref: "#/components/schemas/Reservation"
+        succeededSince:
+          description: "failing is set only because a key has no attempts left"
+          type: boolean
     Reservation:
       type: object
       description: "Reservation is a long lease or a detached lock."
@@ -2085,7 +2088,7 @@ components:
           type: string
           format: uint64
         digest:
-          description: "If it is given, the memo is replaced only if it is still the one that was read."
+          description: "With a digest, the memo is replaced only if it is still the one that was read. Without a digest,\na stored pause stays, because the job may have been paused meanwhile."
           type: string
           contentEncoding: base64
     RememberResponse:

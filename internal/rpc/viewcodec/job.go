@@ -25,6 +25,9 @@ func EncodeJob(j *view.Job) *conchv1.Job {
 	}
 	if f := j.Failure; f != nil {
 		to.Failure = &conchv1.Attempt{Run: encodeRun(&f.Run), ExitCode: int32(f.ExitCode), Error: f.Error, Failures: uint32(f.Count), Since: EncodeTime(f.Since)}
+		if !j.Failing && j.ExhaustedKeys > 0 { // Earlier clients know no other cause of a failed job.
+			to.Failing, to.SucceededSince = true, true
+		}
 	}
 	return to
 }
@@ -33,7 +36,7 @@ func EncodeJob(j *view.Job) *conchv1.Job {
 func DecodeJob(j *conchv1.Job) view.Job {
 	to := view.Job{
 		Name: j.GetName(), Schedule: j.GetSchedule(), Success: decodeRun(j.GetSuccess()), Running: decodeRun(j.GetRunning()),
-		Failing: j.GetFailing(), Due: DecodeTime(j.GetDue()), Overdue: j.GetOverdue(), Runs: int(j.GetRuns()), Forgotten: j.GetForgotten(),
+		Failing: j.GetFailing() && !j.GetSucceededSince(), Due: DecodeTime(j.GetDue()), Overdue: j.GetOverdue(), Runs: int(j.GetRuns()), Forgotten: j.GetForgotten(),
 		Cron: j.GetCron(), Grace: j.GetGrace().AsDuration(), Next: DecodeTime(j.GetNext()),
 		Missed: int(j.GetMissed()), LastMissed: DecodeTime(j.GetLastMissed()), Warning: j.GetWarning(),
 		State: view.JobState(j.GetState()), Attempts: int(j.GetAttempts()), AttemptsUsed: int(j.GetAttemptsUsed()), Unchecked: decodeRun(j.GetUnchecked()),

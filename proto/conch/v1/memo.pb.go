@@ -916,34 +916,35 @@ func (x *Forgotten) GetReopened() []byte {
 
 // Job sums up what a lock remembers about its runs.
 type Job struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`         // of the lock
-	Schedule      string                 `protobuf:"bytes,2,opt,name=schedule,proto3" json:"schedule,omitempty"` // such as "24h", "day at 03:00 in Europe/Berlin" or "0 3 * * 1-5 in UTC"; empty if its keys are no periods
-	Success       *Run                   `protobuf:"bytes,3,opt,name=success,proto3" json:"success,omitempty"`   // the latest one
-	Failure       *Attempt               `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`   // the latest one
-	Running       *Run                   `protobuf:"bytes,5,opt,name=running,proto3" json:"running,omitempty"`
-	Failing       bool                   `protobuf:"varint,6,opt,name=failing,proto3" json:"failing,omitempty"`                                   // no run has succeeded since the failure
-	Due           *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`                                            // when the job becomes overdue if no further run succeeds
-	Overdue       bool                   `protobuf:"varint,8,opt,name=overdue,proto3" json:"overdue,omitempty"`                                   // that time has passed
-	Runs          uint32                 `protobuf:"varint,9,opt,name=runs,proto3" json:"runs,omitempty"`                                         // how many successful runs the lock lists
-	Forgotten     uint64                 `protobuf:"varint,10,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                              // how many more there were, at least
-	Cron          bool                   `protobuf:"varint,11,opt,name=cron,proto3" json:"cron,omitempty"`                                        // the schedule is a cron expression
-	Grace         *durationpb.Duration   `protobuf:"bytes,12,opt,name=grace,proto3" json:"grace,omitempty"`                                       // of a cron schedule
-	Next          *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=next,proto3" json:"next,omitempty"`                                         // the next scheduled time, or when the next period begins
-	Missed        uint32                 `protobuf:"varint,14,opt,name=missed,proto3" json:"missed,omitempty"`                                    // how many of these had no success, since the oldest listed run: at most 1000
-	LastMissed    *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=last_missed,json=lastMissed,proto3" json:"last_missed,omitempty"`           // the latest of them
-	Warning       string                 `protobuf:"bytes,16,opt,name=warning,proto3" json:"warning,omitempty"`                                   // why due and overdue may be wrong, for people
-	State         string                 `protobuf:"bytes,17,opt,name=state,proto3" json:"state,omitempty"`                                       // "paused", "hung", "failed", "overdue", "unknown", "running" or "ok"; older peers leave it empty
-	Pause         *Pause                 `protobuf:"bytes,18,opt,name=pause,proto3" json:"pause,omitempty"`                                       // if one is in force
-	Attempts      uint32                 `protobuf:"varint,19,opt,name=attempts,proto3" json:"attempts,omitempty"`                                // how many runs may begin for each key; 0 if there is no limit
-	AttemptsUsed  uint32                 `protobuf:"varint,20,opt,name=attempts_used,json=attemptsUsed,proto3" json:"attempts_used,omitempty"`    // by the key of the latest run, unless it has succeeded
-	Unchecked     *Run                   `protobuf:"bytes,21,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                               // a recent run whose client has ignored the pause or the limit
-	Unknown       *Run                   `protobuf:"bytes,22,opt,name=unknown,proto3" json:"unknown,omitempty"`                                   // a run without a result, if the peers that answer cannot tell whether it goes on
-	ExhaustedKeys uint32                 `protobuf:"varint,23,opt,name=exhausted_keys,json=exhaustedKeys,proto3" json:"exhausted_keys,omitempty"` // how many keys that are no periods have failed, and have no attempts left
-	ExhaustedKey  string                 `protobuf:"bytes,24,opt,name=exhausted_key,json=exhaustedKey,proto3" json:"exhausted_key,omitempty"`     // the latest of them
-	Reservation   *Reservation           `protobuf:"bytes,25,opt,name=reservation,proto3" json:"reservation,omitempty"`                           // of the job's lock
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`         // of the lock
+	Schedule       string                 `protobuf:"bytes,2,opt,name=schedule,proto3" json:"schedule,omitempty"` // such as "24h", "day at 03:00 in Europe/Berlin" or "0 3 * * 1-5 in UTC"; empty if its keys are no periods
+	Success        *Run                   `protobuf:"bytes,3,opt,name=success,proto3" json:"success,omitempty"`   // the latest one
+	Failure        *Attempt               `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`   // the latest one
+	Running        *Run                   `protobuf:"bytes,5,opt,name=running,proto3" json:"running,omitempty"`
+	Failing        bool                   `protobuf:"varint,6,opt,name=failing,proto3" json:"failing,omitempty"`                                      // no run has succeeded since the failure, or a key has no attempts left
+	Due            *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due,proto3" json:"due,omitempty"`                                               // when the job becomes overdue if no further run succeeds
+	Overdue        bool                   `protobuf:"varint,8,opt,name=overdue,proto3" json:"overdue,omitempty"`                                      // that time has passed
+	Runs           uint32                 `protobuf:"varint,9,opt,name=runs,proto3" json:"runs,omitempty"`                                            // how many successful runs the lock lists
+	Forgotten      uint64                 `protobuf:"varint,10,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                                 // how many more there were, at least
+	Cron           bool                   `protobuf:"varint,11,opt,name=cron,proto3" json:"cron,omitempty"`                                           // the schedule is a cron expression
+	Grace          *durationpb.Duration   `protobuf:"bytes,12,opt,name=grace,proto3" json:"grace,omitempty"`                                          // of a cron schedule
+	Next           *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=next,proto3" json:"next,omitempty"`                                            // the next scheduled time, or when the next period begins
+	Missed         uint32                 `protobuf:"varint,14,opt,name=missed,proto3" json:"missed,omitempty"`                                       // how many of these had no success, since the oldest listed run: at most 1000
+	LastMissed     *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=last_missed,json=lastMissed,proto3" json:"last_missed,omitempty"`              // the latest of them
+	Warning        string                 `protobuf:"bytes,16,opt,name=warning,proto3" json:"warning,omitempty"`                                      // why due and overdue may be wrong, for people
+	State          string                 `protobuf:"bytes,17,opt,name=state,proto3" json:"state,omitempty"`                                          // "paused", "hung", "failed", "overdue", "unknown", "running" or "ok"; older peers leave it empty
+	Pause          *Pause                 `protobuf:"bytes,18,opt,name=pause,proto3" json:"pause,omitempty"`                                          // if one is in force
+	Attempts       uint32                 `protobuf:"varint,19,opt,name=attempts,proto3" json:"attempts,omitempty"`                                   // how many runs may begin for each key; 0 if there is no limit
+	AttemptsUsed   uint32                 `protobuf:"varint,20,opt,name=attempts_used,json=attemptsUsed,proto3" json:"attempts_used,omitempty"`       // by the key of the latest run, unless it has succeeded
+	Unchecked      *Run                   `protobuf:"bytes,21,opt,name=unchecked,proto3" json:"unchecked,omitempty"`                                  // a recent run whose client has ignored the pause or the limit
+	Unknown        *Run                   `protobuf:"bytes,22,opt,name=unknown,proto3" json:"unknown,omitempty"`                                      // a run without a result, if the peers that answer cannot tell whether it goes on
+	ExhaustedKeys  uint32                 `protobuf:"varint,23,opt,name=exhausted_keys,json=exhaustedKeys,proto3" json:"exhausted_keys,omitempty"`    // how many keys that are no periods have failed, and have no attempts left
+	ExhaustedKey   string                 `protobuf:"bytes,24,opt,name=exhausted_key,json=exhaustedKey,proto3" json:"exhausted_key,omitempty"`        // the latest of them
+	Reservation    *Reservation           `protobuf:"bytes,25,opt,name=reservation,proto3" json:"reservation,omitempty"`                              // of the job's lock
+	SucceededSince bool                   `protobuf:"varint,26,opt,name=succeeded_since,json=succeededSince,proto3" json:"succeeded_since,omitempty"` // failing is set only because a key has no attempts left
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
@@ -1149,6 +1150,13 @@ func (x *Job) GetReservation() *Reservation {
 		return x.Reservation
 	}
 	return nil
+}
+
+func (x *Job) GetSucceededSince() bool {
+	if x != nil {
+		return x.SucceededSince
+	}
+	return false
 }
 
 // Reservation is a long lease or a detached lock.
@@ -1461,7 +1469,7 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x06cutoff\x18\x04 \x01(\fR\x06cutoff\x12\x19\n" +
 	"\blast_key\x18\x05 \x01(\tR\alastKey\x12\x16\n" +
 	"\x06newest\x18\x06 \x01(\fR\x06newest\x12\x1a\n" +
-	"\breopened\x18\a \x01(\fR\breopened\"\x85\a\n" +
+	"\breopened\x18\a \x01(\fR\breopened\"\xae\a\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bschedule\x18\x02 \x01(\tR\bschedule\x12'\n" +
@@ -1489,7 +1497,8 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\aunknown\x18\x16 \x01(\v2\r.conch.v1.RunR\aunknown\x12%\n" +
 	"\x0eexhausted_keys\x18\x17 \x01(\rR\rexhaustedKeys\x12#\n" +
 	"\rexhausted_key\x18\x18 \x01(\tR\fexhaustedKey\x127\n" +
-	"\vreservation\x18\x19 \x01(\v2\x15.conch.v1.ReservationR\vreservation\"\xe9\x01\n" +
+	"\vreservation\x18\x19 \x01(\v2\x15.conch.v1.ReservationR\vreservation\x12'\n" +
+	"\x0fsucceeded_since\x18\x1a \x01(\bR\x0esucceededSince\"\xe9\x01\n" +
 	"\vReservation\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x120\n" +
