@@ -37,37 +37,31 @@ func outerJobOf(lock string) (j outerJob) {
 // acquireOutsideJob acquires the lock, unless the job that has started this program holds it.
 func (m *Mutex) acquireOutsideJob(ctx context.Context, s settings) (*Hold, error) {
 	outer := outerJobOf(m.name)
-	if m.heldBy(ctx, outer, s.Try) {
+	held, known := m.heldBy(ctx, outer, s.Try)
+	if token, lock, _ := strings.Cut(os.Getenv(period.RerunEnv), " "); !held && lock == m.name { // Release 0.5 sets only this.
+		held, _ = m.heldBy(ctx, outerJob{token: token}, s.Try || s.isJob())
+	}
+	if held {
 		return nil, errInsideJob
 	}
-	if s.isJob() || s.Try { // An earlier release of conch lock tells only of a rerun.
-		if token, lock, _ := strings.Cut(os.Getenv(period.RerunEnv), " "); lock == m.name && m.heldWith(ctx, token) {
-			return nil, errInsideJob
-		}
-	}
 	h, err := m.request(ctx, s)
-	if err != nil && outer.inside && (errors.Is(err, ErrNotAcquired) || ctx.Err() != nil) { // The view may have lacked the holder.
+	if err != nil && outer.inside && !known && (errors.Is(err, ErrNotAcquired) || ctx.Err() != nil) {
 		return nil, errInsideJob
 	}
 	return h, err
 }
 
 // heldBy reports whether a request must fail because a job holds the lock. A process that has left the
-// job, such as its successor, may wait.
-func (m *Mutex) heldBy(ctx context.Context, j outerJob, try bool) bool {
-	return j.token != "" && (j.inside || try) && m.heldWith(ctx, j.token)
-}
-
-// heldWith reports whether the peers know of a hold with a token. An environment may be about a hold
-// that has ended, or about another cluster.
-func (m *Mutex) heldWith(ctx context.Context, token string) bool {
+// job, such as its successor, may wait. Known is true if the peers have named a holder that answers.
+func (m *Mutex) heldBy(ctx context.Context, j outerJob, try bool) (held, known bool) {
 	peers, ok := m.from.(interface {
 		Look(ctx context.Context, lock string) (view.View, error)
 	})
-	if !ok {
-		return false
+	if ask := j.token != "" && (j.inside || try); !ask || !ok {
+		return false, false
 	}
+	// The environment may be about a hold that has ended, or about another cluster.
 	v, _ := peers.Look(ctx, m.name) // After an error, the view has no holder.
 	h := v.Lock(m.name).Holder
-	return h != nil && strconv.FormatUint(h.Token, 10) == token
+	return h != nil && strconv.FormatUint(h.Token, 10) == j.token, h != nil && !h.Silent
 }

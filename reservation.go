@@ -77,7 +77,8 @@ func (r *Reservation) TryAcquire(ctx context.Context, length time.Duration) erro
 func (r *Reservation) acquire(ctx context.Context, length time.Duration, try bool) error {
 	return r.call(reservation.CheckLength(length), func(o reserved.Owner, request locker.Request) error {
 		request.Try = try
-		if r.mutex.heldWithin(ctx) != nil || r.mutex.heldBy(ctx, outerJobOf(r.mutex.name), try) { // Only the owner's own step does not keep it waiting.
+		inJob, _ := r.mutex.heldBy(ctx, outerJobOf(r.mutex.name), try)
+		if inJob || r.mutex.heldWithin(ctx) != nil { // Only the owner's own step does not keep it waiting.
 			if err := o.Renew(ctx, length); !errors.Is(err, ErrNotReserved) {
 				return err
 			}

@@ -81,3 +81,18 @@ func TestLockInsideJob(t *testing.T) {
 		}
 	})
 }
+
+// The job around a program may hold a lock with the same name in another cluster.
+func TestLockInsideJobOfAnotherCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := conchtest.New(t, 3)
+		err := c.Peer("a").Mutex("x").Do(t.Context(), func(_ context.Context, token conch.Token) error {
+			t.Setenv(period.JobsEnv, fmt.Sprintf("%d %d x", os.Getppid(), token+1))
+			_, err := c.Client("b").Mutex("x").TryLock(t.Context())
+			return err
+		})
+		if !errors.Is(err, conch.ErrTaken) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
