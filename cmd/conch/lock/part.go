@@ -69,7 +69,7 @@ func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name str
 		case !said && !o.try:
 			o.say(fmt.Sprintf("waiting until the peer's address is free: %v", err))
 		}
-		if pause := (backoff.Backoff{Min: takenPause, Max: takenPause}); o.try || !pause.Wait(ctx) {
+		if o.try || !backoff.Sleep(ctx, takenPause) {
 			return nil, o.notAcquired(cmd.Context(), name, fmt.Errorf("lock %q: %w: %w", name, conch.ErrNotAcquired, err))
 		}
 	}

@@ -65,7 +65,7 @@ func (o Owner) either(ctx context.Context, c reservation.Change, visit func(cont
 	var checks sync.WaitGroup
 	checks.Go(func() {
 		defer cancel()
-		for pause := (backoff.Backoff{Min: stepCheck, Max: stepCheck}); !done && pause.Wait(ctx); {
+		for !done && backoff.Sleep(ctx, stepCheck) {
 			done = o.inStep(ctx, c)
 		}
 	})

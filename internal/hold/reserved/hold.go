@@ -112,7 +112,7 @@ func (a *Agent) adopt(h *hold) error {
 func (h *hold) keep(closed context.Context) {
 	defer context.AfterFunc(closed, func() { h.End(context.Cause(closed)) })()
 	after := reservation.RenewAfter(h.terms.Length)
-	for pause := (backoff.Backoff{Min: after, Max: after}); pause.Wait(h.Context()); {
+	for backoff.Sleep(h.Context(), after) {
 		h.renewAndWarn()
 	}
 	select {

@@ -45,7 +45,7 @@ func errWaited(ctx context.Context) error {
 // rest waits between two requests for the lock, and reports whether ctx still lasts.
 func (c *caller) rest(ctx context.Context) bool {
 	pause := min(time.Duration(c.node.TTL())/20, time.Second)
-	return (&backoff.Backoff{Min: pause, Max: pause}).Wait(ctx)
+	return backoff.Sleep(ctx, pause)
 }
 
 var (

@@ -7,6 +7,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 // pause stores a pause that names no hold. Other starts of the job may be ahead of it in the lock's
@@ -45,12 +46,7 @@ func (c *Cluster) pause(ctx context.Context, e Edit, by audit.Author) (Result, e
 // the lock, or if its peer is silent or too old. The next one may, so throughHolder tries until ctx ends.
 // Held reports its success.
 func (c *Cluster) throughHolder(ctx context.Context, e Edit) Result {
-	for delay := lookPause; ; delay = min(2*delay, time.Second) { // A free lock is acquired before the first try.
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-			return Result{}
-		}
+	for retry := (backoff.Backoff{Min: lookPause, Max: time.Second}); retry.Wait(ctx); { // A free lock is acquired before the first try.
 		v, _ := c.Look(ctx, e.Lock) // After an error, the view has no holder.
 		if h := v.Lock(e.Lock).Holder; h != nil && h.Share == "" {
 			e.Token = algo.Token(h.Token)
@@ -59,4 +55,5 @@ func (c *Cluster) throughHolder(ctx context.Context, e Edit) Result {
 			}
 		}
 	}
+	return Result{}
 }

@@ -16,9 +16,6 @@ import (
 )
 
 const (
-	// maxSocket is how long the path of a unix socket may be, in bytes, on every
-	// system that matters.
-	maxSocket = statedir.MaxSocket
 	// privateMode is the mode of a socket that only its user reaches.
 	privateMode os.FileMode = 0o600
 	// lockSuffix is what the file of a socket's lock has after the name of the socket.
@@ -71,8 +68,8 @@ func ListenUnixMode(path string, mode os.FileMode) (*Socket, error) {
 
 // CheckSocket returns an error if no socket can have a path.
 func CheckSocket(path string) error {
-	if len(path) > maxSocket {
-		return fmt.Errorf("socket %s: the path has %d bytes, but at most %d are allowed: choose a shorter one", path, len(path), maxSocket)
+	if len(path) > statedir.MaxSocket {
+		return fmt.Errorf("socket %s: the path has %d bytes, but at most %d are allowed: choose a shorter one", path, len(path), statedir.MaxSocket)
 	}
 	return nil
 }

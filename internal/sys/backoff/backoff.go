@@ -24,9 +24,12 @@ func (b *Backoff) Next() time.Duration {
 func (b *Backoff) Reset() { b.last = 0 }
 
 // Wait sleeps for the next pause. It returns false as soon as ctx has ended.
-func (b *Backoff) Wait(ctx context.Context) bool {
+func (b *Backoff) Wait(ctx context.Context) bool { return Sleep(ctx, b.Next()) }
+
+// Sleep is Wait for a pause that does not grow.
+func Sleep(ctx context.Context, pause time.Duration) bool {
 	select {
-	case <-time.After(b.Next()):
+	case <-time.After(pause):
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
@@ -36,7 +39,7 @@ func (b *Backoff) Wait(ctx context.Context) bool {
 func Linger(ctx, stopped context.Context, after time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	forget := context.AfterFunc(stopped, func() {
-		if (&Backoff{Min: after, Max: after}).Wait(ctx) {
+		if Sleep(ctx, after) {
 			cancel(context.DeadlineExceeded)
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
@@ -99,13 +100,8 @@ func poll(ctx context.Context, source int, tell func(News) error, ask question) 
 		if answered {
 			rest = max(rest, 10*time.Since(began))
 		}
-		if n.Source = source; tell(n) != nil {
+		if n.Source = source; tell(n) != nil || !backoff.Sleep(ctx, rest) {
 			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(rest):
 		}
 	}
 }
