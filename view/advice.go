@@ -57,7 +57,7 @@ func (j *Job) Advice(now time.Time) Advice {
 		if j.State.Alarming() {
 			what = j.trouble(now) + " " + what
 		}
-		return Advice{what, []Action{{"To see which", "conch status"}}}
+		return Advice{what, []Action{{"To see which peers", "conch status"}}}
 	case j.ExhaustedKeys > 0 && (j.Running == nil || j.Running.Key != j.ExhaustedKey):
 		return Advice{j.trouble(now), j.keySteps()}
 	case j.State.Alarming() && j.Running != nil:

@@ -76,7 +76,7 @@ func (o *pauseOptions) pause(ctx context.Context, cmd *cobra.Command, c *client.
 		limit = " for " + age.Exact(o.length)
 	}
 	if paused.Held && o.noWait {
-		limit += ", but its current run is not ended"
+		limit += ", but its current run goes on"
 	}
 	return exit.Result(cmd, map[string]any{"lock": o.lock, "known": paused.Known}, "%s is paused%s. To resume it: conch jobs resume %s\n", o.lock, limit, words.ForShell(o.lock))
 }

@@ -69,7 +69,7 @@ func Unlock() *cobra.Command {
 			"has ended, and never before. The peers record this in audit.log, in their state directories.\n\n" +
 			"If the holder's peer is down, you do not need this command: the lease ends by itself.\n\n" +
 			"A lock from --lease or conch acquire stays reserved for the rest of its time, even if its owner\n" +
-			"is dead. --now frees it at once. If the owner still works, the lock then has two holders.\n\n" +
+			"is dead. --now frees the lock at once. If the work has not stopped, the lock then has two holders.\n\n" +
 			"The exit code is 1 if no hold was ended, and 69 if no peer answers.",
 		Example: "  conch unlock --force nightly-report --reason 'it has hung since midnight'",
 		Args:    cobra.MatchAll(oneLock(&o.lock), o.checkAuthor, o.checkForce),
@@ -120,7 +120,7 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 		return steered(c, err)
 	}
 	if h.Reservation == nil {
-		exit.Ignored(cmd, "for a lock that is not reserved: its short lease runs out", "now")
+		exit.Ignored(cmd, "for a lock that is not reserved: the lock is free when its lease has ended", "now")
 	}
 	if o.json {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(h)

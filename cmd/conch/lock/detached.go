@@ -37,8 +37,8 @@ func Acquire() *cobra.Command {
 		Short: "Take a lock now, and keep it after this command has ended",
 		Long: "Wait for a lock, reserve it for an owner, print the owner's name, and exit. The lock stays\n" +
 			"taken until conch release, or until the time is over. Repeating the command sets the time anew.\n\n" +
-			"Run the work with conch lock --owner, on any machine. Conch cannot stop other work when the\n" +
-			"time is over, so --for must cover that work.\n\n" +
+			"Run the work with conch lock --owner, on any machine. Any other work must finish within\n" +
+			"--for, because Conch cannot stop it.\n\n" +
 			"The exit code is 69 if no peer answers, and 73 if the lock was not acquired.",
 		Example: "  conch acquire deploy --for 30m --owner build-17\n" +
 			"  conch lock deploy --owner build-17 -- ./migrate.sh\n" +
@@ -60,8 +60,8 @@ func Renew() *cobra.Command {
 		Use:   "renew NAME --owner NAME --for TIME",
 		Short: "Keep a lock from conch acquire for longer",
 		Long: "Set how long a lock from conch acquire stays taken, counted from now. Success proves that\n" +
-			"nobody else has had the lock meanwhile. While a step runs, the time is at least the previous\n" +
-			"--for.\n\n" +
+			"nobody else has had the lock meanwhile. While a step runs, a --for that is shorter than\n" +
+			"the previous one is raised to that length.\n\n" +
 			"The exit code is 69 if no peer or no majority answers, and 74 if the owner does not have the lock.",
 		Example: "  conch renew deploy --owner build-17 --for 30m",
 	}, o.runRenew)

@@ -24,7 +24,7 @@ type reserveFlags struct {
 
 func (o *reserveFlags) add(cmd *cobra.Command) {
 	cmd.Flags().DurationVar(&o.lease, "lease", 0, "keep the lock through an outage of nearly this length, such as 5m")
-	o.addOwner(cmd, "run as a step under the lock that conch acquire has given this `name`")
+	o.addOwner(cmd, "run as a step of the owner with this `name`; see conch acquire")
 }
 
 // addOwner adds --owner. It is no string flag, because an empty string flag only gets a warning.
@@ -47,7 +47,7 @@ func (o *reserveFlags) check(cmd *cobra.Command) (err error) {
 		}
 	}
 	if f.Changed("lease") && reservation.CheckLength(o.lease) != nil {
-		return exit.Usage("--lease %s: use from four times the cluster's TTL, which is %s by default, to 720h", o.lease, 4*conch.DefaultTTL)
+		return exit.Usage("--lease %s: use at most 720h, and at least four times the cluster's TTL (%s with the default TTL)", o.lease, 4*conch.DefaultTTL)
 	}
 	if f.Changed("owner") {
 		if o.owner, err = reservation.OwnerName(o.owner); err != nil {
