@@ -72,3 +72,14 @@ func (c *Clock) Receive(t Time) Time {
 	c.now = max(c.now, t)
 	return c.Tick()
 }
+
+// yearOfTokens is how many tokens a lock uses in a year at the highest rate that Conch allows for, which
+// is one in a microsecond.
+const yearOfTokens Token = 365 * 24 * 3600 * 1e6
+
+// Tokens never fall, and peers refuse numbers above MaxTime. So a token from outside has to leave
+// decades of room. A recovery accepts more, because it may follow a restore.
+const (
+	MaxRestored  = Token(MaxTime) - 30*yearOfTokens
+	MaxRecovered = Token(MaxTime) - 20*yearOfTokens
+)

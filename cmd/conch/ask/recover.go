@@ -16,7 +16,6 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/peer/audit"
 	"github.com/conchlock/conch/internal/peer/join"
-	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/peer/state"
 )
 
@@ -78,7 +77,7 @@ func recoverCommand() *cobra.Command {
 			"was changed, except with --dry-run.",
 		Example: "  conch voters recover /var/lib/conch /tmp/copy-of-b",
 		Args: cobra.MatchAll(exit.ArgsUpTo(exit.Many, "a state directory"), noneEmpty, o.checkAuthor, func(*cobra.Command, []string) error {
-			if algo.Token(o.floor) > node.MaxRecovered {
+			if algo.Token(o.floor) > algo.MaxRecovered {
 				return fmt.Errorf("--floor %d: no token is that large", o.floor)
 			}
 			return nil

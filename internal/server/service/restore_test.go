@@ -15,7 +15,6 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/sys/env"
 )
 
@@ -54,20 +53,20 @@ func TestRestoreLeavesRoom(t *testing.T) {
 		p, ctx := newPinned(t).start("a"), t.Context()
 		a, calls := p.peers["a"], p.paths(p.invite("billing"))["frames"]
 		// A restore skips tokens for the age of the backup.
-		for token, at := range map[algo.Token]time.Time{algo.Token(algo.MaxTime): time.Now(), node.MaxRestored: time.Now(), 1: time.Now().AddDate(-400, 0, 0)} {
+		for token, at := range map[algo.Token]time.Time{algo.Token(algo.MaxTime): time.Now(), algo.MaxRestored: time.Now(), 1: time.Now().AddDate(-400, 0, 0)} {
 			if _, err := a.RestoreAheadOfClock(ctx, emptyBackup(token, at), tester()); !errors.Is(err, conch.ErrBadBackup) || !strings.Contains(err.Error(), "run out of tokens") {
 				t.Errorf("token %d of %s: %v", token, at, err)
 			}
 		}
 		const request = `"author": {"by": "test"}, "aheadOfClock": true, "token": "%d"`
-		if code, answer := calls.call("Records/Restore", fmt.Sprintf(request, node.MaxRestored+1)); code != connect.CodeInvalidArgument {
+		if code, answer := calls.call("Records/Restore", fmt.Sprintf(request, algo.MaxRestored+1)); code != connect.CodeInvalidArgument {
 			t.Errorf("an older client gets %v, %s", code, answer)
 		}
-		if env.Open(a).Node.Raise(ctx, node.MaxRestored+1, true) == nil || p.nextToken() > node.MaxRestored {
+		if env.Open(a).Node.Raise(ctx, algo.MaxRestored+1, true) == nil || p.nextToken() > algo.MaxRestored {
 			t.Fatal("the tokens were raised over the limit")
 		}
-		_, answer := calls.call("Records/Restore", fmt.Sprintf(request, node.MaxRestored))
-		if token := p.start("b", "c").nextToken(); token <= node.MaxRestored || token > node.MaxRecovered {
+		_, answer := calls.call("Records/Restore", fmt.Sprintf(request, algo.MaxRestored))
+		if token := p.start("b", "c").nextToken(); token <= algo.MaxRestored || token > algo.MaxRecovered {
 			t.Errorf("the token %d follows a restore at the limit: %s", token, answer)
 		}
 	})
