@@ -39,7 +39,7 @@ func (c *caller) queue(ctx context.Context) (*node.Hold, error) {
 }
 
 func errWaited(ctx context.Context) error {
-	return fault.Wait{Text: "waits for a lock that is reserved, or about to be"}.Wrap(context.Cause(ctx))
+	return fault.Wait{Text: "waits for a reservation"}.Wrap(context.Cause(ctx))
 }
 
 // rest waits between two requests for the lock, and reports whether ctx still lasts.
