@@ -6,6 +6,7 @@ import http.server
 import itertools
 import json
 import math
+import socket
 import threading
 
 from peers import LONG, until
@@ -23,12 +24,23 @@ class Call:
 
     def forward(self):
         """Send it to the peer, and return the status and the answer."""
-        with contextlib.closing(http.client.HTTPConnection(self.upstream, timeout=LONG)) as peer:
+        with contextlib.closing(_connect(self.upstream)) as peer:
             is_protobuf = isinstance(self.fields, bytes)
             headers = {"Content-Type": "application/proto" if is_protobuf else "application/json"}
             peer.request("POST", self.path, _encode(self.fields), headers)
             response = peer.getresponse()
             return response.status, _decode(response.headers, response.read())
+
+
+def _connect(addr):
+    if not addr.startswith("unix:"):
+        return http.client.HTTPConnection(addr, timeout=LONG)
+    connection = http.client.HTTPConnection("localhost")
+    with socket.socket(socket.AF_UNIX) as sock:
+        sock.settimeout(LONG)
+        sock.connect(addr.removeprefix("unix:"))
+        connection.sock = sock.dup()
+    return connection
 
 
 def _encode(message):

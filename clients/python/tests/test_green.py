@@ -111,3 +111,23 @@ with contextlib.suppress(OSError):
 print(hold.wait(0.01))
 """
     assert run(code) == ["False"]
+
+
+def test_long_leases_and_detached_locks(patch, remote, name):
+    code = """
+import conch
+client = conch.Conch(addr)
+def follow():
+    detached = client.reservation(name)
+    detached.acquire(600)
+    with client.lock(name, owner=detached.owner) as step:
+        return step.note().decode(), detached.release()
+with client.lock(name, lease=12) as hold:
+    follower, first = green.spawn(follow), hold.end_ns
+    hold.set_note(b"first")
+    while hold.end_ns == first:  # The renewal needs no greenlet.
+        block(0.01)
+print(*join(follower))
+"""
+    addr, credential = remote
+    assert output(START + patch + code, addr, name, CONCH_CREDENTIAL=credential) == "first True\n"

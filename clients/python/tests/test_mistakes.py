@@ -63,6 +63,18 @@ MISTAKES = [
     ("an_older_peer_cannot_limit", "_jobs", "if request[argument]:", "if False:"),
     ("an_early_start", "_jobs", " + _EARLY", ""),
     ("exit_with_zero", "_base", "tenure.run.warn_of_exit(self.lock, error)", "pass"),
+    ("long_lease_counts_from", "_owner", "return sent", "return now()"),
+    (
+        "unconfirmed_renewal",
+        "_long_lease",
+        "        sent = await self._reserver",
+        "        self.lease.extend(now() + self._length)\n        sent = await self._reserver",
+    ),
+    ("before_its_removal", "_long_lease", "self.end(RELEASED)", "pass"),
+    ("before_its_removal", "_long_lease", "end_hold(CLOSED)", "pass"),
+    ("ignores_the_owner", "_acquiring", 'if "purpose" in request and', "if False and"),
+    ("cancelled_while_it_reserves", "_long_lease", "if owner.key in client.leases:", "if False:"),
+    ("job_that_ends_during", "_long_lease", "outlasts = True", "outlasts = False"),
 ]
 
 

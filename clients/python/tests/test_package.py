@@ -12,6 +12,8 @@ from textwrap import dedent
 import pytest
 from peers import ROOT, output
 
+from conch.testing import local_peer
+
 PACKAGE = ROOT / "clients/python"
 PROGRAM = """
 import conch, sys
@@ -51,10 +53,10 @@ def test_examples_python_offers_the_same_source(cluster, name):
     assert Path(file.strip()) == PACKAGE / "src/conch/__init__.py"
 
 
-def test_the_examples_of_the_page(cluster, monkeypatch):
+def test_the_examples_of_the_page(binary, cleanup):
     pages = (ROOT / "docs/python.md").read_text() + (PACKAGE / "README.md").read_text()
     examples = map(dedent, re.findall(r"^ *```python\n(.*?)^ *```", pages, re.M | re.S))
-    monkeypatch.setenv("CONCH_ADDR", cluster.addr["a"])
+    cleanup.enter_context(local_peer(binary))
     called = []
 
     def work(name):

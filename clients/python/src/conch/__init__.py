@@ -32,13 +32,16 @@ from ._errors import (
     ConchError,
     Denied,
     Done,
+    LeaseLength,
     Lost,
     NoAttempts,
     NoJob,
     NoPeer,
     NotAcquired,
+    NotReserved,
     OtherCluster,
     Paused,
+    ReservationsUnsupported,
     Silent,
     Skipped,
     Taken,
@@ -47,6 +50,7 @@ from ._errors import (
 from ._grant import Asked
 from ._leaders import Leader
 from ._records import Job, Jobs, Pause, Pruned
+from ._reservation import AsyncReservation, Reservation
 from ._tls import TLS
 
 __all__ = [
@@ -54,6 +58,7 @@ __all__ = [
     "Asked",
     "AsyncConch",
     "AsyncHold",
+    "AsyncReservation",
     "CannotTell",
     "Closed",
     "Conch",
@@ -64,16 +69,20 @@ __all__ = [
     "Job",
     "Jobs",
     "Leader",
+    "LeaseLength",
     "LockRequest",
     "Lost",
     "NoAttempts",
     "NoJob",
     "NoPeer",
     "NotAcquired",
+    "NotReserved",
     "OtherCluster",
     "Pause",
     "Paused",
     "Pruned",
+    "Reservation",
+    "ReservationsUnsupported",
     "Silent",
     "Skipped",
     "Taken",

@@ -6,15 +6,30 @@ import asyncio
 import contextlib
 import random
 import uuid
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
 
 from ._client import OPEN_TIME, Client
 from ._clock import backoff, format_duration, now
-from ._errors import CannotTell, ConchError, NoConnection, NoPeer, NotAcquired, Taken, is_temporary
+from ._errors import (
+    CannotTell,
+    ConchError,
+    NoConnection,
+    NoPeer,
+    NotAcquired,
+    ReservationsUnsupported,
+    Taken,
+    is_temporary,
+    lacks_call,
+)
 from ._http import BROKEN
-from ._link import Message
+from ._label import label_or_default
+from ._link import Message, unknown_field
 from ._session import TELL_TIME, Session
 from ._tenure import Tenure
 from ._waiting import Interrupted
+
+T = TypeVar("T")
 
 _GRACE = OPEN_TIME  # After the caller's time is over, a peer has this long to answer.
 # A connection may die unnoticed, so Acquire is repeated this often. It keeps its place.
@@ -32,6 +47,55 @@ class _AskAgain(ConchError):
 
 async def acquire(client: Client, want: Message, end: float) -> Tenure:
     """Return a hold of the lock. Even if the time is over, a lock that is free is granted."""
+
+    def attempt(session: Session, last: float) -> Awaitable[Tenure]:
+        return _request(client, session, {"requestId": uuid.uuid4().hex, **want}, end, last)
+
+    return await _repeat(client, want["lock"], end, attempt)
+
+
+async def allow_reservations(client: Client, lock: str, lease: float, end: float) -> None:
+    """Return when the cluster allows reservations. The peer checks a lease, unless it is 0."""
+    tries, by = end <= now(), label_or_default(client.settings.label)
+    fields = {"lock": lock, "lease": format_duration(lease), "try": tries, "by": by}
+
+    async def attempt(session: Session, last: float) -> None:
+        def is_over() -> bool:
+            return client.closing or session.retired
+
+        link = session.link
+        # The peer gives a try up first, and says why.
+        timeout = 3 * session.peers_ttl + _GRACE + 1 if tries else last - now()
+        try:
+            with session.requesting():  # So the client leaves a peer that has no majority.
+                asking = link.call("Locks/AllowReservations", None, **fields)
+                await client.changes.unless(is_over, asking, timeout)
+        except Interrupted:
+            raise _AskAgain("the cluster has not confirmed that it allows reservations") from None
+        except ConchError as error:
+            if lacks_call(error):
+                raise _old_peer(session) from None
+            if not is_temporary(error):
+                raise
+            await session.refresh()  # If the peer is gone, the search for another begins.
+            if await client.session(last - now()) is session and session.link is link:
+                raise
+            raise _AskAgain(str(error)) from None
+
+    await _repeat(client, lock, end, attempt)
+
+
+def _old_peer(session: Session) -> ConchError:
+    return ReservationsUnsupported(
+        f"the peer at {session.link.target.addr} runs a release of Conch without long leases and"
+        " detached locks: upgrade all members first"
+    )
+
+
+async def _repeat(
+    client: Client, lock: str, end: float, attempt: Callable[[Session, float], Awaitable[T]]
+) -> T:
+    """Call attempt with the current session and the end of the grace, until its result is final."""
     pauses, last = backoff(1.0), max(end, now()) + _GRACE
     patience = _OVERLOAD_MIN
     while True:
@@ -40,8 +104,7 @@ async def acquire(client: Client, want: Message, end: float) -> Tenure:
         try:
             await client.await_peer(end)
             session = await client.session(last - now())
-            request = {"requestId": uuid.uuid4().hex, **want}
-            return await _request(client, session, request, end, last)
+            return await attempt(session, last)
         except ConchError as error:
             client.check_open()
             overloaded = error.name == "OVERLOADED"
@@ -51,7 +114,7 @@ async def acquire(client: Client, want: Message, end: float) -> Tenure:
                 continue
             gone = isinstance(error, NoPeer) and not (session and session.retired)
             if now() >= (end if gone or overloaded else last):
-                raise _too_late(want["lock"], error) from None
+                raise _too_late(lock, error) from None
         pause = next(pauses)
         if overloaded:  # Programs that were refused together must not come back together.
             pause += random.uniform(0, patience)
@@ -145,9 +208,14 @@ async def _await_grant(
         timeout = min(_REPEAT_TIME, last - now())
         asking = session.call_now("Acquire", None, wait=wait, **request)
         try:
-            granted: Message = (await client.changes.unless(is_over, asking, timeout))["lease"]
+            answer = await client.changes.unless(is_over, asking, timeout)
+            if "purpose" in request and answer.get("purpose") != request["purpose"]:
+                raise _old_peer(session)
+            granted: Message = answer["lease"]
             return granted
         except ConchError as error:
+            if unknown_field(error) in ("owner", "purpose"):
+                raise _old_peer(session) from None
             if not is_temporary(error) or is_over() or now() >= last:
                 raise
             shortest = 0 if is_try else _MIN_WAIT

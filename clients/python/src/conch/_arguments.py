@@ -8,6 +8,8 @@ import sys
 import warnings
 from typing import Union
 
+from ._clock import now
+
 Duration = Union[float, datetime.timedelta]
 
 
@@ -39,6 +41,11 @@ def wait_time(wait: Duration) -> float:
     elif time < 0:
         warn(f"wait={wait!r} means 'do not wait', unlike in threading; omit wait, or use wait=0")
     return time
+
+
+def end_of_wait(wait: Duration | None) -> float:
+    """Return when a wait that begins now is over. None means never."""
+    return math.inf if wait is None else now() + wait_time(wait)
 
 
 def key(value: str | datetime.date) -> str:

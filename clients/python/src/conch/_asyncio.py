@@ -13,14 +13,14 @@ from types import TracebackType
 from typing import Any, TypeVar
 
 from . import _jobs, _leaders, _loop, _records
-from ._arguments import Duration, wait_time
-from ._base import UNFINISHED, BaseConch, BaseHold, leave, request_for
+from ._arguments import Duration
+from ._base import UNFINISHED, BaseConch, BaseHold, Holding, leave, request_for
 from ._errors import Lost
-from ._jobs import WAIT
+from ._jobs import DEFAULT_WAIT, WAIT
 from ._leaders import Leader
 from ._link import Message
 from ._records import Jobs
-from ._tenure import Tenure
+from ._reservation import AsyncReservation
 from ._tls import TLS
 
 T = TypeVar("T")
@@ -66,6 +66,8 @@ class AsyncConch(BaseConch):
         attempts: int | None = None,
         rerun: bool = False,
         force: bool = False,
+        lease: Duration | None = None,
+        owner: str | None = None,
     ) -> LockRequest:
         """Wait for a lock, as `Conch.lock` does. Use the result with `async with` or `await`.
 
@@ -83,15 +85,32 @@ class AsyncConch(BaseConch):
             rerun=rerun,
             force=force,
         )
-        return LockRequest(self._lock(request_for(name, label, shared, slots, take), wait, run))
+        return LockRequest(
+            self._lock(request_for(name, label, shared, slots, take), wait, run, lease, owner)
+        )
 
-    async def _lock(self, want: Message, wait: Duration | None, run: _jobs.Run | None) -> AsyncHold:
+    async def _lock(
+        self,
+        want: Message,
+        wait: Duration | None,
+        run: _jobs.Run | None,
+        lease: Duration | None = None,
+        owner: str | None = None,
+    ) -> AsyncHold:
         try:
-            tenure = await _loop.run_async(self._acquiring(want, wait, run), undo=leave)
+            tenure = await _loop.run_async(
+                self._acquiring(want, wait, run, lease, owner), undo=leave
+            )
         finally:
             if run:
                 run.log_warnings()
         return AsyncHold(self, tenure)
+
+    def reservation(
+        self, name: str, owner: str | None = None, *, label: str = ""
+    ) -> AsyncReservation:
+        """Return the detached lock of an owner, as `Conch.reservation` does."""
+        return AsyncReservation(self, name, owner, label)
 
     async def jobs(self, prefix: str = "") -> Jobs:
         """List the jobs whose names begin with the prefix, with their states. It takes no locks."""
@@ -172,7 +191,10 @@ class AsyncConch(BaseConch):
             feed.close()
 
     async def aclose(self) -> None:
-        """Give back all locks and cancel all requests. Holders see Lost, and waiters Closed."""
+        """Give back all locks and cancel all requests. Holders see Lost, and waiters Closed.
+
+        Detached locks stay.
+        """
         await _loop.finish_async(self._closing())
 
     async def __aenter__(self) -> AsyncConch:
@@ -228,7 +250,7 @@ class AsyncHold(BaseHold):
         conch: The client that has acquired it.
     """
 
-    def __init__(self, conch: AsyncConch, tenure: Tenure):
+    def __init__(self, conch: AsyncConch, tenure: Holding):
         super().__init__(tenure)
         self.conch = conch
         self._block: asyncio.Task[Any] | None = None  # It is inside the async with statement.
@@ -239,15 +261,19 @@ class AsyncHold(BaseHold):
         """Sleep until the hold ends, or for timeout seconds. Report whether it has ended."""
         return await _loop.run_async(self._ending(timeout))
 
-    async def note(self, wait: Duration = WAIT) -> bytes:
+    async def note(self, wait: Duration = DEFAULT_WAIT) -> bytes:
         """Return the note that a holder has left last, or b"" if there is none."""
-        return await _loop.run_async(functools.partial(self._own().memo.note, wait_time(wait)))
+        return await _loop.run_async(
+            functools.partial(self._own().memo.note, self._wait_time(wait))
+        )
 
-    async def set_note(self, note: bytes, wait: Duration = WAIT) -> None:
+    async def set_note(self, note: bytes, wait: Duration = DEFAULT_WAIT) -> None:
         """Leave up to 4096 bytes for later holders. After an error, they may see either note."""
-        await _loop.run_async(functools.partial(self._own().memo.set_note, note, wait_time(wait)))
+        await _loop.run_async(
+            functools.partial(self._own().memo.set_note, note, self._wait_time(wait))
+        )
 
-    async def complete(self, key: str | date | None = None, wait: Duration = WAIT) -> None:
+    async def complete(self, key: str | date | None = None, wait: Duration = DEFAULT_WAIT) -> None:
         """Record that the run with the key has succeeded: by default, the hold's own key."""
         await _loop.run_async(self._completing(key, wait))
 

@@ -4,25 +4,27 @@ from __future__ import annotations
 
 import asyncio
 import functools
-import math
 import os
 import ssl
 import threading
 import weakref
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import date
+from typing import Union
 
-from . import _address, _arguments, _credential, _loop, _nested, _secret
+from . import _address, _arguments, _credential, _long_lease, _loop, _nested, _owner, _secret
 from ._acquiring import acquire
 from ._arguments import Duration
 from ._client import DEFAULT_TTL, Client, Settings
 from ._clock import now
 from ._errors import ConchError, Lost
 from ._grant import Asked
-from ._jobs import Run, complete, failure_of
+from ._jobs import DEFAULT_WAIT, Run, complete, default_wait, failure_of
 from ._link import Message
 from ._tenure import CLOSED, RELEASED, Tenure
 from ._tls import TLS, Credentials
+
+Holding = Union[Tenure, _long_lease.LongLease]
 
 UNFINISHED = "the lock was released before the run was completed"
 
@@ -96,7 +98,7 @@ class BaseConch:
         self.closed = False
         self._settings, self._lazy = settings, lazy
         self._clients: dict[int, Client] = {}
-        self._jobs: weakref.WeakValueDictionary[str, Tenure] = weakref.WeakValueDictionary()
+        self._jobs: weakref.WeakValueDictionary[str, Holding] = weakref.WeakValueDictionary()
         self._closer: int | None = None  # It is the thread that has called close.
         # Every hold refers to its client, so a client is only collected when it holds nothing.
         # At exit, other threads or child processes may still work, so the leases must run out.
@@ -120,27 +122,51 @@ class BaseConch:
     def _closing(self) -> Callable[[], Awaitable[None]]:
         if not self.closed:
             self.closed, self._closer = True, threading.get_ident()
-        return self._client.close if self._clients else lambda: _loop.spawn(asyncio.sleep(0))
+        if not self._clients:
+            return lambda: _loop.spawn(asyncio.sleep(0))
+        return functools.partial(_long_lease.close_client, self._client)
+
+    def _is_inside_job(self, lock: str) -> bool:
+        outer = self._jobs.get(_nested.normal(lock))
+        return outer is not None and outer.block == _nested.caller() and not outer.has_ended()
 
     def _acquiring(
-        self, want: Message, wait: Duration | None, run: Run | None
-    ) -> Callable[[], Awaitable[Tenure]]:
+        self,
+        want: Message,
+        wait: Duration | None,
+        run: Run | None,
+        lease: Duration | None = None,
+        owner: str | None = None,
+    ) -> Callable[[], Awaitable[Holding]]:
         if run and want["share"]:
             raise ValueError("a job needs the whole lock: omit shared and slots")
-        client, end = self._client, math.inf if wait is None else now() + _arguments.wait_time(wait)
+        if want["share"] and (lease is not None or owner is not None):
+            raise ValueError("lease and owner need the whole lock: omit shared and slots")
+        if lease is not None and owner is not None:
+            raise ValueError("the reservation of an owner already outlasts outages: omit lease")
+        length = None if lease is None else _owner.checked_length("lease", lease)
+        name = None if owner is None else _owner.checked_name(owner)
+        client, end = self._client, _arguments.end_of_wait(wait)
         lock, tries = want["lock"], end <= now()
-        outer = self._jobs.get(_nested.normal(lock))
-        if outer and outer.block == _nested.caller() and not outer.has_ended():
-            raise ConchError(f"lock {lock!r}: the job around this call holds it already")
+        if self._is_inside_job(lock):
+            raise _nested.held_around(lock)
 
-        async def take() -> Tenure:
+        def request() -> Awaitable[Holding]:
+            if length:
+                return _long_lease.take(client, want, length, run, end)
+            if name:
+                return _owner.Owner(client, lock, name, want["label"]).step(end)
+            return acquire(client, want, end)
+
+        async def take() -> Holding:
             while True:
                 async with _nested.outside_job(client, lock, tries, run is not None):
-                    tenure = await acquire(client, want, end)
+                    tenure = await request()
                 tenure.owner, tenure.run = self, run
                 try:
                     if run:
-                        await run.begin(tenure.memo, tenure.token, end)
+                        if isinstance(tenure, Tenure):  # A long lease has begun its run already.
+                            await run.begin(tenure.memo, tenure.token, end)
                         self._jobs[_nested.normal(lock)] = tenure
                     return tenure
                 except ConchError as error:
@@ -156,7 +182,7 @@ class BaseConch:
 
 def _close_later(clients: dict[int, Client]) -> None:
     if client := clients.get(os.getpid()):
-        _loop.post(client.close)
+        _loop.post(lambda: _long_lease.close_client(client))
 
 
 def request_for(
@@ -180,7 +206,7 @@ class BaseHold:
             that several use at a time refuses only tokens below it.
     """
 
-    def __init__(self, tenure: Tenure):
+    def __init__(self, tenure: Holding):
         self.lock, self.token, self.lowest = tenure.lock, tenure.token, tenure.lowest
         self._tenure = tenure
 
@@ -219,6 +245,7 @@ class BaseHold:
         tenure = self._tenure
         if tenure.run and not tenure.lease.is_inherited():
             tenure.run.warn_of_exit(self.lock, error)
+            tenure.run.interrupted = error is not None and not isinstance(error, Exception)
         return failure_of(error)
 
     def _is_lost(self) -> bool:
@@ -228,17 +255,22 @@ class BaseHold:
         """Report whether an exception is about this hold, and not about another one."""
         return (error.lock, error.token) == (self.lock, self.token)
 
-    def _own(self) -> Tenure:
+    def _own(self) -> Holding:
         """Return the state for a call. In a forked child, raise Lost instead."""
         if self._tenure.lease.is_inherited():
             raise self._tenure.error()
         return self._tenure
 
+    def _wait_time(self, wait: Duration) -> float:
+        if wait is DEFAULT_WAIT:
+            return default_wait(self._tenure.memo)
+        return _arguments.wait_time(wait)
+
     def _completing(
         self, given: str | date | None, time: Duration
     ) -> Callable[[], Awaitable[None]]:
         tenure, run = self._own(), self._tenure.run
-        key, wait = None if given is None else _arguments.key(given), _arguments.wait_time(time)
+        key, wait = None if given is None else _arguments.key(given), self._wait_time(time)
         if run and key in (None, run.key):
             return lambda: run.complete(tenure.memo, wait)
         if key is None:
@@ -258,7 +290,7 @@ class BaseHold:
 
 
 def leave(
-    tenure: Tenure, failure: str | None = UNFINISHED, closed: bool = False
+    tenure: Holding, failure: str | None = UNFINISHED, closed: bool = False
 ) -> Awaitable[None]:
     """Record the result of the run, if there is one, and give the lock back.
 
@@ -268,7 +300,7 @@ def leave(
     return _loop.urgently(_leave(tenure, failure, closed))
 
 
-async def _leave(tenure: Tenure, failure: str | None, closed: bool) -> None:
+async def _leave(tenure: Holding, failure: str | None, closed: bool) -> None:
     if tenure.has_left:
         return
     tenure.has_left = True

@@ -12,14 +12,14 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import _arguments, _executor, _jobs, _leaders, _loop, _records
-from ._arguments import Duration, wait_time
-from ._base import UNFINISHED, BaseConch, BaseHold, leave, request_for
+from ._arguments import Duration
+from ._base import UNFINISHED, BaseConch, BaseHold, Holding, leave, request_for
 from ._errors import Lost
-from ._jobs import WAIT
+from ._jobs import DEFAULT_WAIT, WAIT
 from ._leaders import Leader
 from ._link import Message
 from ._records import Jobs
-from ._tenure import Tenure
+from ._reservation import Reservation
 from ._tls import TLS
 
 T = TypeVar("T")
@@ -92,6 +92,8 @@ class Conch(BaseConch):
         attempts: int | None = None,
         rerun: bool = False,
         force: bool = False,
+        lease: Duration | None = None,
+        owner: str | None = None,
     ) -> Hold:
         """Wait for a lock, and return the hold. It lasts until it is released or lost.
 
@@ -122,6 +124,12 @@ class Conch(BaseConch):
                 Without once, every or schedule, it is for the job's latest key; see `Hold.key`.
             force: With rerun, runs the job even if its key has succeeded. If this run fails, the
                 key stays done.
+            lease: Keeps the lock and its token through an outage of almost this length: seconds
+                or a timedelta, from four times the cluster's TTL to 30 days. If the holder dies,
+                others wait for the rest of the lease. The cluster's first use may take three
+                TTLs even with wait=0, and shuts out peers older than release 0.6.
+            owner: Takes the lock as a step under this owner's `reservation`. A step has a token
+                of its own, and does not renew the reservation.
 
         Raises:
             NotAcquired: The wait has timed out. After any exception, the lock is not held.
@@ -130,6 +138,9 @@ class Conch(BaseConch):
             Paused: The job is paused.
             NoAttempts: The key has used up its attempts.
             NoJob: There is no job to run again.
+            NotReserved: The owner does not have the lock.
+            LeaseLength: The lease is too short or too long.
+            ReservationsUnsupported: The cluster cannot give a long lease.
         """
         run = _jobs.run_of(
             once,
@@ -143,10 +154,17 @@ class Conch(BaseConch):
             rerun=rerun,
             force=force,
         )
-        return self._lock(request_for(name, label, shared, slots, take), wait, run)
+        return self._lock(request_for(name, label, shared, slots, take), wait, run, lease, owner)
 
-    def _lock(self, want: Message, wait: Duration | None, run: _jobs.Run | None) -> Hold:
-        acquiring = self._acquiring(want, wait, run)
+    def _lock(
+        self,
+        want: Message,
+        wait: Duration | None,
+        run: _jobs.Run | None,
+        lease: Duration | None = None,
+        owner: str | None = None,
+    ) -> Hold:
+        acquiring = self._acquiring(want, wait, run, lease, owner)
         tenure = None
         try:
             try:
@@ -161,6 +179,17 @@ class Conch(BaseConch):
             if tenure:
                 _loop.post(functools.partial(leave, tenure))
             raise
+
+    def reservation(self, name: str, owner: str | None = None, *, label: str = "") -> Reservation:
+        """Return the detached lock of an owner. This contacts nobody.
+
+        Args:
+            name: The name of the lock.
+            owner: A name such as a build number or a host name. The default is a new random one,
+                which no view or log shows; see `Reservation.owner`.
+            label: Describes the reservation to people, in place of the owner and the client.
+        """
+        return Reservation(self, name, owner, label)
 
     def jobs(self, prefix: str = "") -> Jobs:
         """List the jobs whose names begin with the prefix, with their states. It takes no locks."""
@@ -270,7 +299,10 @@ class Conch(BaseConch):
             feed.close()
 
     def close(self) -> None:
-        """Give back all locks and cancel all requests. Holders see Lost, and waiters Closed."""
+        """Give back all locks and cancel all requests. Holders see Lost, and waiters Closed.
+
+        Detached locks stay.
+        """
         _loop.finish(self._closing())
 
     def __enter__(self) -> Conch:
@@ -304,11 +336,14 @@ class Hold(BaseHold):
     The hold is renewed in the background, and moves to another peer if its own fails. Nothing can
     interrupt a thread, so call `check` before each step that must not happen without the lock.
 
+    By default, calls about notes and runs wait 30 seconds for the voters. With a long lease, they
+    wait until the lease ends, and `release` waits for up to 15 seconds.
+
     Attributes:
         conch: The client that has acquired it.
     """
 
-    def __init__(self, conch: Conch, tenure: Tenure):
+    def __init__(self, conch: Conch, tenure: Holding):
         super().__init__(tenure)
         self.conch = conch
 
@@ -316,22 +351,22 @@ class Hold(BaseHold):
         """Sleep until the hold ends, or for timeout seconds. Report whether it has ended."""
         return _loop.run(self._ending(timeout))
 
-    def note(self, wait: Duration = WAIT) -> bytes:
+    def note(self, wait: Duration = DEFAULT_WAIT) -> bytes:
         """Return the note that a holder has left last, or b"" if there is none."""
-        return _loop.run(functools.partial(self._own().memo.note, wait_time(wait)))
+        return _loop.run(functools.partial(self._own().memo.note, self._wait_time(wait)))
 
-    def set_note(self, note: bytes, wait: Duration = WAIT) -> None:
+    def set_note(self, note: bytes, wait: Duration = DEFAULT_WAIT) -> None:
         """Leave up to 4096 bytes for later holders. After an error, they may see either note."""
-        _loop.run(functools.partial(self._own().memo.set_note, note, wait_time(wait)))
+        _loop.run(functools.partial(self._own().memo.set_note, note, self._wait_time(wait)))
 
-    def done(self, key: str | date, wait: Duration = WAIT) -> bool:
+    def done(self, key: str | date, wait: Duration = DEFAULT_WAIT) -> bool:
         """Report whether the key is among the latest 100 successful runs. Prefer lock(once=key)."""
         memo = self._own().memo
         return _loop.run(
-            functools.partial(_jobs.is_done, memo, _arguments.key(key), wait_time(wait))
+            functools.partial(_jobs.is_done, memo, _arguments.key(key), self._wait_time(wait))
         )
 
-    def complete(self, key: str | date | None = None, wait: Duration = WAIT) -> None:
+    def complete(self, key: str | date | None = None, wait: Duration = DEFAULT_WAIT) -> None:
         """Record that the run with the key has succeeded: by default, the hold's own key."""
         _loop.run(self._completing(key, wait))
 

@@ -75,6 +75,8 @@ class Client:
         self.current: Session | None = None
         self.session_id: str | None = None  # It outlasts its session, until there is another.
         self.closing = False  # No hold begins any more.
+        # The lock and owner of each long lease that may be stored, and how to end its hold.
+        self.leases: dict[tuple[str, str], Callable[[str], None] | None] = {}
         self._stopped = False  # The machine takes no more steps.
         self._cluster = Cluster(
             settings.addrs, settings.credentials, settings.learns, settings.follows
@@ -98,6 +100,12 @@ class Client:
         self._rounds = 0
         self._callers = 0  # So many tasks wait for a session.
         self._unresolved = False  # The addresses lead nowhere, or to two clusters.
+
+    def successor(self) -> Client:
+        """Return a new client that knows what this one has learned about the cluster."""
+        client = Client(self.settings)
+        client._cluster = self._cluster
+        return client
 
     def check_open(self) -> None:
         """Raise Closed if the client is being closed."""

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import datetime
 import math
+import re
 import sys
 import time
 from collections.abc import Iterator
@@ -39,6 +41,12 @@ def format_duration(seconds: float) -> str | None:
 def parse_duration(text: str) -> float:
     """Return the seconds of a duration in an answer."""
     return float(text.removesuffix("s"))
+
+
+def parse_time(text: str) -> datetime.datetime:
+    """Return a timestamp in an answer."""
+    # Before Python 3.11, fromisoformat reads neither nanoseconds nor Z.
+    return datetime.datetime.fromisoformat(re.sub(r"(\.\d{6})\d*", r"\1", text)[:-1] + "+00:00")
 
 
 def backoff(longest: float) -> Iterator[float]:

@@ -85,6 +85,27 @@ class Lost(ConchError):
     token: int | None = None
 
 
+class NotReserved(Lost):
+    """The owner's reservation has expired, was released or ended by force, or has never begun."""
+
+    code = "failed_precondition"
+    name = "NOT_RESERVED"
+
+
+class LeaseLength(ConchError):
+    """A lease or a reservation is too short or too long. Nothing was stored."""
+
+    code = "invalid_argument"
+    name = "LEASE_LENGTH"
+
+
+class ReservationsUnsupported(ConchError):
+    """The cluster was not made with `conch init`, or a peer is too old for reservations."""
+
+    code = "unimplemented"
+    name = "RESERVATIONS_UNSUPPORTED"
+
+
 class Skipped(ConchError):
     """This start of a job must not run. The lock is not held.
 
@@ -121,10 +142,18 @@ def refusal(code: str, message: str, name: str | None = None, outcome: str = "")
     kinds: dict[str | None, type[ConchError]] = {kind.code: kind for kind in (Denied, NotAcquired)}
     if name in (None, "TOO_MANY"):
         kinds[TooMany.code] = TooMany
+    for kind in NotReserved, LeaseLength, ReservationsUnsupported:
+        if name == kind.name:
+            kinds[code] = kind
     outcomes: dict[str, type[ConchError]] = {"TAKEN": Taken, "CANNOT_TELL": CannotTell}
     error = outcomes.get(outcome, kinds.get(code, ConchError))(message)
     error.code, error.name = code, name
     return error
+
+
+def lacks_call(error: ConchError) -> bool:
+    """Report whether a peer is too old to know the method that was called."""
+    return error.code == "unimplemented" and error.name is None
 
 
 def has_ended_session(error: ConchError) -> bool:

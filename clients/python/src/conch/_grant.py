@@ -12,6 +12,8 @@ from ._link import Message
 from ._session import Session
 from ._waiting import Changes
 
+TO_BEGIN, TO_VISIT, TO_STEP = "PURPOSE_BEGIN", "PURPOSE_VISIT", "PURPOSE_STEP"
+
 _LOST_THERE = "the peer has lost it"
 
 
@@ -41,22 +43,18 @@ class Leg:
         return self.is_granted() and not self.session.broken
 
 
-class Grant:
+class Held:
     """The state of a hold. Other threads may read it; only the package's thread changes it."""
 
-    def __init__(self, number: int, session: Session, request: Message, granted: Message):
-        self.number, self.request, self._step = number, request, session.step
+    def __init__(self, lock: str, token: int, lease: Lease):
+        self.lock, self.token, self.lowest, self.lease = lock, token, token, lease
         self.changes = Changes()
-        self.lock: str = granted["lock"]
-        self.token = int(granted["token"])
-        self.lowest = int(granted.get("lowest", self.token))
-        self.lease = Lease(end_of(granted), session.term)
-        self.leg = Leg(session)
         self.asked: Asked | None = None
-        self.roams = False  # Its ticket has been asked for.
-        self.kept: Message | None = None  # Downgrade has asked for this share.
         self.obstacle: str | None = None  # It says why the lease is not being renewed.
-        self._why = _LOST_THERE  # It is the latest reason for its peer not to renew it.
+        self.block: object = None  # It is the thread or task that runs the with block.
+        self.owner: object = None  # It keeps the program's client from being collected.
+        self.has_left = False  # The program has called release.
+        self._loss = Lost
 
     def has_ended(self) -> bool:
         """Report whether the program can no longer rely on the hold."""
@@ -67,9 +65,23 @@ class Grant:
         cause, obstacle = cause or self.lease.cause(), self.obstacle
         if cause == EXPIRED and obstacle:
             cause = f"{cause}: {obstacle}"
-        error = Lost(f"lock {self.lock!r} is lost: {cause}")
+        error = self._loss(f"lock {self.lock!r} is lost: {cause}")
         error.lock, error.token = self.lock, self.token
         return error
+
+
+class Grant(Held):
+    """A hold that a session carries."""
+
+    def __init__(self, number: int, session: Session, request: Message, granted: Message):
+        lease = Lease(end_of(granted), session.term)
+        super().__init__(granted["lock"], int(granted["token"]), lease)
+        self.number, self.request, self._step = number, request, session.step
+        self.lowest = int(granted.get("lowest", self.token))
+        self.leg = Leg(session)
+        self.roams = False  # Its ticket has been asked for.
+        self.kept: Message | None = None  # Downgrade has asked for this share.
+        self._why = _LOST_THERE  # It is the latest reason for its peer not to renew it.
 
     def note(self, news: Message) -> None:
         """Take what a peer says about the hold, apart from its lease."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import datetime
 import logging
+import math
 import os
 import re
 import sys
@@ -12,10 +13,10 @@ import sys
 from . import _arguments, _restrictions
 from ._arguments import Duration
 from ._clock import format_duration, now
-from ._errors import ConchError, Done, NoAttempts, NoJob, Paused, refusal
+from ._errors import ConchError, Done, NoAttempts, NoJob, Paused, lacks_call, refusal
 from ._label import default_label
 from ._link import Message, unknown_field
-from ._memo import Memo
+from ._memo import BaseMemo, Memo
 
 WAIT = 30.0  # By default, the voters have this long to confirm a note or a run.
 _FAIL_WAIT = 2.0  # A program that has failed should not be held up for long.
@@ -32,6 +33,13 @@ _SKIPS = (
     ("exhausted", NoAttempts, "no attempts are left: "),
 )
 _TIME_OF_DAY = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9])")
+
+
+class _Default(float):
+    """A default in a signature, which `is` tells from the same number given by the caller."""
+
+
+DEFAULT_WAIT = _Default(WAIT)  # stands for the result of default_wait
 
 
 def run_of(
@@ -135,6 +143,7 @@ class Run:
 
     def __init__(self, request: Message):
         self.key = ""
+        self.interrupted = False  # The program or its task is being stopped.
         self._request = request
         self._warnings: list[str] = []
         self._completed = False
@@ -147,7 +156,7 @@ class Run:
         except ConchError as error:
             if error.name == NoJob.name:
                 raise NoJob(f"lock {memo.lock!r}: {error}") from None
-            if not unknown_field(error) and not _lacks_call(error):
+            if not unknown_field(error) and not lacks_call(error):
                 raise
             answer = await self._begin_at_older_peer(memo, token, wait)
         self.key = answer["key"]
@@ -180,7 +189,7 @@ class Run:
         except ConchError as error:
             if "schedule" in request and unknown_field(error):
                 error.args = (f"the peer is too old for schedule, so upgrade it: {error}",)
-            if not _lacks_call(error) or not run["key"]:
+            if not lacks_call(error) or not run["key"]:
                 raise
         # A peer without Begin only lists the latest successful runs.
         return {"key": run["key"], "done": await is_done(memo, run["key"], wait) and run["key"]}
@@ -201,7 +210,7 @@ class Run:
                 " block. To record a success, exit after the block, or call hold.complete() first"
             )
 
-    async def complete(self, memo: Memo, wait: float) -> None:
+    async def complete(self, memo: BaseMemo, wait: float) -> None:
         """Record that the run has succeeded."""
         if self._completed:
             return
@@ -212,17 +221,19 @@ class Run:
             raise
         self._completed = True
 
-    async def finish(self, memo: Memo, failure: str | None) -> None:
+    async def finish(self, memo: BaseMemo, failure: str | None) -> None:
         """Record the result of the run, unless it was completed before."""
         if failure is None:
-            await self.complete(memo, WAIT)
+            await self.complete(memo, default_wait(memo))
         elif not self._completed:
+            wait = math.inf if memo.outlasts and not self.interrupted else _FAIL_WAIT
             with contextlib.suppress(ConchError):  # The run then shows as interrupted.
-                await memo.change("Fail", _FAIL_WAIT, lambda: {"error": _cut(failure, 160)})
+                await memo.change("Fail", wait, lambda: {"error": _cut(failure, 160)})
 
 
-def _lacks_call(error: ConchError) -> bool:
-    return error.code == "unimplemented" and error.name is None
+def default_wait(memo: BaseMemo) -> float:
+    """Return how long a note or a success waits for the voters, unless the hold ends first."""
+    return math.inf if memo.outlasts else WAIT
 
 
 def _too_old(memo: Memo, what: str) -> ConchError:
@@ -243,11 +254,11 @@ def failure_of(error: BaseException | None) -> str | None:
     return type(error).__name__
 
 
-async def is_done(memo: Memo, key: str, wait: float) -> bool:
+async def is_done(memo: BaseMemo, key: str, wait: float) -> bool:
     """Report whether the lock lists a successful run with the key."""
     return any(run["key"] == key for run in (await memo.recall(wait)).get("runs", []))
 
 
-async def complete(memo: Memo, key: str, wait: float) -> None:
+async def complete(memo: BaseMemo, key: str, wait: float) -> None:
     """Record a successful run with the key."""
     await memo.change("Complete", wait, lambda: {"run": {"key": key}})

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import datetime
 import math
 import os
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from ._calls import ask
 from ._client import OPEN_TIME, Client
-from ._clock import backoff, now
+from ._clock import backoff, now, parse_time
 from ._errors import ConchError, Silent, is_temporary
 from ._link import Message
 from ._loop import post, start
@@ -32,6 +33,8 @@ class Leader:
         label: How it has described itself.
         note: The note that it has set during this hold, such as its address.
         silent: Its peer no longer answers, so this is what the peer said last.
+        reserved_until: When its long lease or detached lock ends unless it is renewed, or None for
+            an ordinary hold. A renewal does not count as a change of the leader.
     """
 
     peer: str
@@ -39,6 +42,7 @@ class Leader:
     label: str
     note: bytes
     silent: bool
+    reserved_until: datetime.datetime | None = field(default=None, compare=False)
 
 
 def _leader_in(answer: Message) -> Leader | None:
@@ -49,7 +53,9 @@ def _leader_in(answer: Message) -> Leader | None:
             own = memo.get("noteToken") == holder["token"]
             note = base64.b64decode(memo.get("note", "")) if own else b""
             label, silent = holder.get("label", ""), holder.get("silent", False)
-            return Leader(holder["peer"], int(holder["token"]), label, note, silent)
+            until = holder.get("reservation", {}).get("until")
+            reserved = parse_time(until) if until else None
+            return Leader(holder["peer"], int(holder["token"]), label, note, silent, reserved)
     return None
 
 

@@ -16,7 +16,12 @@ EXPIRED = "its lease was not renewed in time"
 def end_of(lease: Message) -> float:
     """Return when a lease in an answer ends. It counts from a request, however late the answer."""
     length = _clock.parse_duration(lease["length"])
-    return int(lease.get("askedNs", 0)) / 1e9 + length - abs(length) * _SLACK
+    return end_after(int(lease.get("askedNs", 0)) / 1e9, length)
+
+
+def end_after(asked: float, length: float) -> float:
+    """Return when a lease ends, given a reading of the clock from before its request."""
+    return asked + length - abs(length) * _SLACK
 
 
 class Lease:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import abc
 import asyncio
 import base64
 import contextlib
@@ -20,7 +21,31 @@ _GRACE = 1.0  # After its time is over, a peer has this long to say for whom it 
 _WITHOUT_EFFECT = ("invalid_argument", "permission_denied", "unimplemented", "unknown")
 
 
-class Memo:
+class BaseMemo(abc.ABC):
+    """The note and the runs of a lock, as its holder reaches them."""
+
+    lock: str
+    outlasts = False  # The hold has a long lease, so its calls can wait for the end of an outage.
+
+    @abc.abstractmethod
+    async def recall(self, wait: float) -> Message:
+        """Return the note and the runs of the lock."""
+
+    @abc.abstractmethod
+    async def change(self, method: str, wait: float, fields: Callable[[], Message]) -> Message:
+        """Make a call that changes the memo."""
+
+    async def note(self, wait: float) -> bytes:
+        """Return the note of the lock."""
+        return base64.b64decode((await self.recall(wait)).get("note", ""))
+
+    async def set_note(self, note: bytes, wait: float) -> None:
+        """Replace the note of the lock."""
+        text = base64.b64encode(note).decode()
+        await self.change("SetNote", wait, lambda: {"note": text})
+
+
+class Memo(BaseMemo):
     """Makes the calls about one hold, and follows the hold when it moves."""
 
     def __init__(self, hold: Grant):
@@ -53,15 +78,6 @@ class Memo:
             return await within(limit, self.recall(limit))
         return None
 
-    async def note(self, wait: float) -> bytes:
-        """Return the note of the lock."""
-        return base64.b64decode((await self.recall(wait)).get("note", ""))
-
-    async def set_note(self, note: bytes, wait: float) -> None:
-        """Replace the note of the lock."""
-        text = base64.b64encode(note).decode()
-        await self.change("SetNote", wait, lambda: {"note": text})
-
     async def change(self, method: str, wait: float, fields: Callable[[], Message]) -> Message:
         """Make a call that changes the memo."""
 
@@ -74,6 +90,10 @@ class Memo:
             answer = await self.ask(method, end - now(), numbered)
             self._unconfirmed = earlier
         return answer
+
+    async def reserve(self, change: Message, wait: float) -> None:
+        """Make the one change to the reservation that a visit may make."""
+        await self.follow(lambda leg, _: self._send(leg, "Reserve", **change), wait)
 
     def _next(self) -> int:
         self.sequence += 1

@@ -60,6 +60,11 @@ def normal(lock: str) -> str:
     return unicodedata.normalize("NFC", name.strip())
 
 
+def held_around(lock: str) -> ConchError:
+    """Return the error for a request within the with block of a job that has the lock."""
+    return ConchError(f"lock {lock!r}: the job around this call holds it already")
+
+
 def _error(lock: str) -> ConchError:
     return ConchError(
         f"lock {lock!r}: it is held by the job that has started this program: the program takes"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import datetime
-import re
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
@@ -11,7 +10,7 @@ from . import _arguments
 from ._arguments import Duration
 from ._calls import ask
 from ._client import OPEN_TIME, Client
-from ._clock import format_duration
+from ._clock import format_duration, parse_time
 from ._errors import refusal
 from ._jobs import LONGEST, WAIT
 from ._label import label_or_default
@@ -123,13 +122,8 @@ def _job(job: Message) -> Job:
 
 
 def _pause(pause: Message) -> Pause:
-    until = _time(pause["until"]) if "until" in pause else None
-    return Pause(pause.get("by", ""), pause.get("reason", ""), _time(pause["since"]), until)
-
-
-def _time(text: str) -> datetime.datetime:
-    # Before Python 3.11, fromisoformat reads neither nanoseconds nor Z.
-    return datetime.datetime.fromisoformat(re.sub(r"(\.\d{6})\d*", r"\1", text)[:-1] + "+00:00")
+    until = parse_time(pause["until"]) if "until" in pause else None
+    return Pause(pause.get("by", ""), pause.get("reason", ""), parse_time(pause["since"]), until)
 
 
 def pausing(

@@ -12,7 +12,7 @@ import contextlib
 from ._clock import backoff, now, to_ns
 from ._errors import Closed, ConchError, NoPeer, is_temporary
 from ._events import Event
-from ._grant import Grant, Leg
+from ._grant import TO_BEGIN, TO_VISIT, Grant, Leg
 from ._jobs import Run
 from ._lease import end_of
 from ._link import Message
@@ -34,10 +34,8 @@ class Tenure(Grant):
         super().__init__(number, session, request, granted)
         self.memo = Memo(self)
         self.run: Run | None = None
-        self.block: object = None  # It is the thread or task that runs the with block.
-        self.owner: object = None  # It keeps the program's client from being collected.
-        self.has_left = False  # The program has called release.
-        self.prepared = not session.moves  # The peer has issued or refused the ticket.
+        self._is_visit = request.get("purpose") in (TO_BEGIN, TO_VISIT)
+        self.prepared = self._is_visit or not session.moves  # No ticket is still to come.
         self.ticket = ""
 
         self._released = self._unlocking = self._forgotten = False
@@ -65,6 +63,8 @@ class Tenure(Grant):
         """Call Ticket once. A sharer first reads its note, which it cannot do after a move."""
         if self.has_ended():
             return self.end()
+        if self._is_visit:  # The peer would refuse.
+            return self._step(Event("ticket-refused", hold=self.number))
         self._calling, self.roams = spawn(self._ask_ticket(first=not self.roams)), True
 
     async def _ask_ticket(self, first: bool) -> None:

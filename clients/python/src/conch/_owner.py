@@ -1,0 +1,193 @@
+"""Acts for the owner of a reservation. docs/internals/reservations.md has the terms and rules."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import secrets
+import unicodedata
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any, TypeVar
+
+from . import _arguments, _nested
+from ._acquiring import acquire, allow_reservations
+from ._arguments import Duration
+from ._calls import ask
+from ._client import OPEN_TIME, Client
+from ._clock import backoff, format_duration, now
+from ._errors import ConchError, LeaseLength, Lost, NotAcquired, NotReserved
+from ._grant import TO_BEGIN, TO_STEP, TO_VISIT
+from ._label import label_or_default
+from ._link import Message
+from ._loop import start
+from ._tenure import Tenure
+
+T = TypeVar("T")
+
+BEGIN, RENEW, REMOVE = "ACTION_BEGIN", "ACTION_RENEW", "ACTION_REMOVE"
+
+_SECRET = "secret-"  # begins the name of an owner that is never shown
+_MAX_NAME = 200  # bytes of an owner or a label
+_MAX_LENGTH = 30 * 24 * 3600
+_WRITE_TIME = 5.0  # A visit that is granted at the last moment still has this long for its call.
+_STEP_CHECK = 5.0  # how often an owner looks for a running step while its visit waits
+
+
+def new_name() -> str:
+    """Return a random name that is never shown."""
+    return _SECRET + secrets.token_hex(16)
+
+
+def checked_name(owner: str) -> str:
+    """Return the normalized name of an owner. Errors do not quote it, because it may be secret."""
+    if not isinstance(owner, str):
+        raise TypeError(f"owner must be a str, not {type(owner).__name__}")
+    if not (name := _nested.normal(owner)):
+        raise ValueError("owner is empty: give a name, such as a build number or a host name")
+    unprintable = any(unicodedata.category(c) in ("Cc", "Cs") for c in owner.strip())
+    if unprintable or len(name.encode()) > _MAX_NAME:
+        raise ValueError(f"owner must be at most {_MAX_NAME} bytes of printable UTF-8")
+    return name
+
+
+def checked_length(argument: str, length: Duration) -> float:
+    """Return the seconds of a lease or a reservation."""
+    seconds = _arguments.seconds(argument, length)
+    if length is True or not 1 <= seconds <= _MAX_LENGTH:
+        raise LeaseLength(f"{argument}={length!r}: give seconds or a timedelta, 1 s to 30 days")
+    return seconds
+
+
+def call_time(end: float) -> float:
+    """Return how long a call within a visit may wait for the voters."""
+    return max(end - now(), _WRITE_TIME)
+
+
+class Owner:
+    """One owner of one lock, with a checked name."""
+
+    def __init__(self, client: Client, lock: str, name: str, label: str = ""):
+        self.client, self.lock, self.name = client, lock, name
+        self.key = lock, name
+        self._label = label
+        if not label and not name.startswith(_SECRET):
+            both = f"{name} from {label_or_default(client.settings.label)}"
+            self._label = both if len(both.encode()) <= _MAX_NAME else name
+
+    async def step(self, end: float) -> Tenure:
+        """Take an ordinary hold under the reservation."""
+        return await self._take(TO_STEP, end)
+
+    async def _take(self, purpose: str, end: float) -> Tenure:
+        want = {"lock": self.lock, "label": self._label, "share": None, "leads": False}
+        try:
+            return await acquire(self.client, {**want, "owner": self.name, "purpose": purpose}, end)
+        except NotReserved as error:
+            error.lock = self.lock
+            raise
+
+    async def visit(self, purpose: str, end: float, work: Callable[[Tenure], Awaitable[T]]) -> T:
+        """Do work in a visit, and again in a new one if the visit is lost first."""
+        pauses = backoff(1.0)
+        while True:
+            visit = await self._take(purpose, end)
+            try:
+                result = await work(visit)
+            except ConchError as error:
+                await visit.release()
+                if isinstance(error, NotReserved):
+                    error.lock = self.lock
+                if type(error) is not Lost:
+                    raise
+                self.client.check_open()
+                if now() >= end:
+                    text = f"lock {self.lock!r}: the voters have not answered in time"
+                    raise NotAcquired(text) from error
+            except BaseException:
+                visit.release()
+                raise
+            else:
+                await visit.release()  # A confirmed change stays, even if the visit is lost by now.
+                return result
+            await asyncio.sleep(next(pauses))
+
+    def _change(self, action: str, length: float) -> Message:
+        return {"owner": self.name, "action": action, "length": format_duration(length)}
+
+    async def write(self, visit: Tenure, action: str, length: float, end: float) -> float:
+        """Change the reservation, and return the moment from which its length counts (L3)."""
+        sent = now()
+        await visit.memo.reserve(self._change(action, length), call_time(end))
+        return sent
+
+    async def remove(self, end: float) -> bool:
+        """Remove the reservation in a visit (L7), and report whether the owner had it."""
+        had = False
+
+        async def remove(visit: Tenure) -> None:
+            nonlocal had
+            had = True
+            await self.write(visit, REMOVE, 0, end)
+
+        with contextlib.suppress(NotReserved):
+            await self.visit(TO_VISIT, end, remove)
+        return had
+
+    async def acquire(self, length: float, end: float, inside_job: bool) -> None:
+        """Wait for the lock and reserve it (L2). inside_job says that the caller holds the lock."""
+        tries = end <= now()
+
+        async def begin() -> bool:
+            if inside_job:
+                raise _nested.held_around(self.lock)
+            async with _nested.outside_job(self.client, self.lock, tries, False):
+                await self.visit(TO_BEGIN, end, lambda visit: self.write(visit, BEGIN, length, end))
+            return True
+
+        await allow_reservations(self.client, self.lock, 0, end)
+        await self._either(RENEW, length, begin)
+
+    async def renew(self, length: float, end: float) -> None:
+        """Set the time that is left of a detached lock (L4)."""
+
+        async def renew() -> bool:
+            await self.visit(TO_VISIT, end, lambda visit: self.write(visit, RENEW, length, end))
+            return True
+
+        await self._either(RENEW, length, renew)
+
+    async def release(self, end: float) -> bool:
+        """End a detached lock, and report whether the owner had it."""
+        return await self._either(REMOVE, 0, lambda: self.remove(end))
+
+    async def _either(
+        self, action: str, length: float, visit: Callable[[], Coroutine[Any, Any, bool]]
+    ) -> bool:
+        """Make a change within a running step, or else call visit.
+
+        A visit waits for the end of a step, and the step itself may be waiting for this call.
+        """
+        visiting = None
+        try:
+            while not await self._in_step(action, length):
+                visiting = visiting or start(visit())
+                await asyncio.wait([visiting], timeout=_STEP_CHECK)
+                if visiting.done():
+                    return visiting.result()
+            return True
+        finally:
+            if visiting:
+                visiting.cancel()
+
+    async def _in_step(self, action: str, length: float) -> bool:
+        """Make a change within a running step, and report whether that has succeeded."""
+        with contextlib.suppress(ConchError):  # A visit reports the failure, too.
+            answer = await ask(self.client, "Views/Get", OPEN_TIME, lock=self.lock)
+            for seen in answer.get("view", {}).get("locks", []):
+                holder = seen.get("holder", {})
+                under = holder.get("reservation")
+                if under and under["token"] != holder["token"] and not holder.get("silent"):
+                    fields = {"token": holder["token"], **self._change(action, length)}
+                    await ask(self.client, "Locks/Reserve", _WRITE_TIME, lock=self.lock, **fields)
+                    return True
+        return False
