@@ -51,7 +51,8 @@ type Writer struct {
 	Random uint64
 }
 
-var errNotToBegin = errors.New("a reservation can only begin in a hold that was acquired for that purpose")
+// ErrNotToBegin is the error of a Begin in any hold but its owner's visit with ToBegin.
+var ErrNotToBegin = errors.New("a reservation can only begin in a hold that was acquired for that purpose")
 
 // Apply returns the reservation that is to be written in place of the confirmed one. Both may be nil.
 //
@@ -81,7 +82,7 @@ func (c Change) Removes(written *Reservation) bool { return c.Action == Remove &
 // unconfirmed while another holder had a higher token.
 func (c Change) begin(stored *Reservation, w Writer) (*Reservation, error) {
 	if w.Claim.Purpose != ToBegin || w.Claim.Selector != c.Selector {
-		return nil, errNotToBegin
+		return nil, ErrNotToBegin
 	}
 	if err := w.Claim.Admit(stored); err != nil {
 		return nil, err

@@ -26,10 +26,10 @@ import (
 
 // serveStalling is serveInMemory for a server whose gate can stall. After overload, the server
 // refuses new requests until relieve is called.
-func serveStalling(t *testing.T) (s *Server, wire *connect.Client, overload func() (relieve func())) {
+func serveStalling(t *testing.T, peer *conch.Peer) (s *Server, wire *connect.Client, overload func() (relieve func())) {
 	t.Helper()
 	through := make(chan struct{})
-	s, wire = serveInMemory(t, join(t), func(cfg *session.Config) { cfg.AwaitNetwork, cfg.MaxWaiting = func() { <-through }, 1 })
+	s, wire = serveInMemory(t, peer, func(cfg *session.Config) { cfg.AwaitNetwork, cfg.MaxWaiting = func() { <-through }, 1 })
 	return s, wire, func() func() {
 		filler := open(t, s)
 		for i := range session.MaxRequests {
@@ -48,7 +48,7 @@ func serveStalling(t *testing.T) (s *Server, wire *connect.Client, overload func
 
 func TestOverloadRefusesOnlyNewRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, wire, overload := serveStalling(t)
+		_, wire, overload := serveStalling(t, join(t))
 		calls := conchv1connect.NewLocksClient(wire)
 		opened, err := calls.Open(t.Context(), &conchv1.OpenRequest{})
 		if err != nil {
@@ -85,7 +85,7 @@ func TestOverloadRefusesOnlyNewRequests(t *testing.T) {
 // Released clients repeat a call only if it is unavailable.
 func TestOverloadForOlderClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, _, overload := serveStalling(t)
+		s, _, overload := serveStalling(t, join(t))
 		near, far := net.Pipe()
 		s.direct.Serve(t.Context(), far, bufio.NewReader(far))
 		c := mux.NewClient(near, bufio.NewReader(near))
@@ -115,7 +115,7 @@ func dialInMemory(t *testing.T, s *Server) *client.Client {
 
 func TestClientOutlastsOverload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, _, overload := serveStalling(t)
+		s, _, overload := serveStalling(t, join(t))
 		c := dialInMemory(t, s)
 		held, err := c.Mutex("held").Lock(t.Context())
 		if err != nil {

@@ -93,12 +93,17 @@ func leakedCredential(l *leak) {
 	t := l.t
 	leaked := sure(l.operator.InviteClientWith(t.Context(), conch.ClientInvite{Name: "worker", Rights: []string{"take"}}, tester()))(t)
 	hold := sure(l.client(client.Config{Credential: leaked}).Mutex("taken").Lock(t.Context()))(t)
+	reserved := l.client(client.Config{Credential: leaked}).Mutex("reserved").Reservation("thief")
+	l.want(reserved.Acquire(t.Context(), time.Hour) == nil, "the credential reserves a lock at first")
 	sure(l.operator.RevokeAndConfirm(t.Context(), leaked, tester()))(t)
 	for name := range l.peers {
 		refusedAtOnce(t, l.client(client.Config{Credential: leaked, Addr: name + ".invalid:7420"}), "revoked")
 	}
 	sure(l.client(client.Config{Credential: l.invite("worker")}).Mutex("taken").Lock(t.Context()))(t)
 	l.want(hold.Context().Err() != nil, "the hold of the leaked credential has ended")
+	l.want(errors.Is(reserved.Renew(t.Context(), time.Hour), client.ErrDenied), "its reservation cannot be renewed")
+	_, err := l.operator.Mutex("reserved").TryLock(t.Context())
+	l.want(errors.Is(err, conch.ErrTaken), "its reservation stays")
 }
 
 func leakedFoundingFile(l *leak) {

@@ -36,6 +36,7 @@ type locks struct {
 	sessions *session.Table
 	access   *access
 	majority majority
+	ctx      context.Context // ends when the server does
 }
 
 // refuse turns an error into an answer with a code and a detail. Released clients read the

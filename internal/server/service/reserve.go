@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/access/rules"
@@ -44,10 +45,14 @@ func (l *locks) mayTake(ctx context.Context, typed string) (string, error) {
 // AllowReservations implements conchv1connect.LocksHandler.
 func (l *locks) AllowReservations(ctx context.Context, r *conchv1.AllowReservationsRequest) (*conchv1.AllowReservationsResponse, error) {
 	by := audit.Author{By: cmp.Or(printable(r.GetBy()), "a client"), Identity: connOf(ctx).identity().String()}
-	_, err := l.mayTake(ctx, r.GetLock())
-	if err = cmp.Or(err, checkText("by", by.By)); err != nil {
+	ctx, cancel, err := l.access.begin(ctx, l.ctx, func(ctx context.Context) error {
+		_, err := l.mayTake(ctx, r.GetLock())
+		return cmp.Or(err, checkText("by", by.By))
+	})
+	if err != nil {
 		return nil, err
 	}
+	defer cancel()
 	return &conchv1.AllowReservationsResponse{}, refuse(l.peer.AllowReservationsFor(ctx, by, r.GetLease().AsDuration(), r.GetTry()))
 }
 
@@ -73,10 +78,16 @@ func (l *locks) Reserve(ctx context.Context, r *conchv1.ReserveRequest) (*conchv
 	if err != nil {
 		return nil, err
 	}
-	if r.GetSession() == "" {
-		err = l.peer.ReserveInStep(ctx, lock, algo.Token(r.GetToken()), change)
-	} else {
+	switch {
+	case r.GetSession() != "":
 		err = l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error { return h.Reserve(ctx, change) })
+	case change.Action == reservation.Begin:
+		err = reservation.ErrNotToBegin
+	default:
+		err = l.peer.ReserveInStep(ctx, lock, algo.Token(r.GetToken()), change)
+	}
+	if errors.Is(err, reservation.ErrNotToBegin) {
+		return nil, invalid("action: ACTION_BEGIN needs the session and the token of a hold with PURPOSE_BEGIN and the same owner")
 	}
 	return &conchv1.ReserveResponse{}, refuse(err)
 }

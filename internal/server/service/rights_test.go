@@ -56,6 +56,7 @@ type decision struct {
 // callNeeds has a decision for every call. Further rows for one call have a remark after its name.
 func callNeeds() map[string]decision {
 	const by, hold = `"author": {"by": "test"}`, `"session": "SESSION", "lock": "` + heldLock + `", "token": TOKEN`
+	const owner = `"session": "SESSION", "owner": "me", `
 	return map[string]decision{
 		"Health/Check": {anyCredential, ``},
 		"Health/List":  {anyCredential, ``},
@@ -77,6 +78,13 @@ func callNeeds() map[string]decision {
 		"Locks/Complete":  {ownHold, hold + `, "run": {"key": "k"}`},
 		"Locks/Downgrade": {ownHold, hold},
 		"Locks/Ticket":    {ownHold, hold},
+
+		"Locks/AllowReservations":   {takeLock, `"lock": "LOCK"`},
+		"Locks/Acquire (begin)":     {takeLock, owner + `"requestId": "LOCK-1", "lock": "LOCK-begun", "purpose": "PURPOSE_BEGIN", "try": true`},
+		"Locks/Acquire (visit)":     {takeLock, owner + `"requestId": "LOCK-2", "lock": "LOCK", "purpose": "PURPOSE_VISIT"`},
+		"Locks/Acquire (step)":      {takeLock, owner + `"requestId": "LOCK-3", "lock": "LOCK", "purpose": "PURPOSE_STEP"`},
+		"Locks/Reserve":             {takeLock, owner + `"lock": "LOCK", "token": TOKEN, "action": "ACTION_REMOVE"`},
+		"Locks/Reserve (in a step)": {takeLock, `"owner": "me", "lock": "LOCK", "token": TOKEN, "action": "ACTION_REMOVE"`},
 
 		"Members/Invite":              {socketOnly, by},
 		"Members/InviteClient":        {socketOnly, by + `, "name": "more"`},
@@ -104,6 +112,7 @@ func callNeeds() map[string]decision {
 		"Views/Watch":       {seeLock, `"lock": "LOCK"`},
 		"Views/Watch (all)": {anyCredential, ``},
 		"Views/Ask":         {askLock, `"lock": "LOCK", "by": "test"`},
+		"Views/End (now)":   {endLock, `"lock": "LOCK", "by": "test", "reason": "test", "now": true`},
 		"Views/End":         {endLock, `"lock": "LOCK", "by": "test", "reason": "test"`},
 
 		"Voters/Get":    {anyCredential, ``},

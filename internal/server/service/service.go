@@ -95,7 +95,7 @@ func newServer(peer *peer.Peer, adjust func(*session.Config)) *Server {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	calls := connect.NewServer()
 	conchv1connect.RegisterPeersHandler(calls, &peers{peer: peer, access: &s.access, ctx: s.ctx})
-	locks := &locks{peer: peer, cluster: status.Cluster, sessions: s.sessions, access: &s.access}
+	locks := &locks{peer: peer, cluster: status.Cluster, sessions: s.sessions, access: &s.access, ctx: s.ctx}
 	conchv1connect.RegisterLocksHandler(calls, locks)
 	conchv1connect.RegisterViewsHandler(calls, &views{peer: peer, sessions: s.sessions, access: &s.access, ctx: s.ctx})
 	conchv1connect.RegisterRecordsHandler(calls, &editor{cluster: peer.Records, access: &s.access, ctx: s.ctx})
