@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
 var (
@@ -115,7 +116,12 @@ func TestChaptersService(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("there is no curl to try the calls with")
 	}
-	for page, least := range map[string]int{"../../docs/service.md": 1, "testdata/session.md": 3, "testdata/service.md": 7} {
+	dir := system.ShortDir(t)
+	socket := filepath.Join(dir, "conch.sock")
+	conchtest.Start(t, "unix:"+socket, "init", "--local", "--dir", dir)
+	conchtest.Wait(t, "the peer", func() bool { return conchtest.Start(t, "unix:"+socket, "status").Wait() == exit.OK })
+	keepConsoles(t, "../../docs/service.md", 2, newShell(t, "SOCKET="+socket))
+	for page, least := range map[string]int{"testdata/session.md": 3, "testdata/service.md": 7} {
 		_, addr := conchtest.Alone(t)
 		keepConsoles(t, page, least, newShell(t, "SOCKET="+strings.TrimPrefix(addr, "unix:")))
 	}

@@ -67,6 +67,24 @@ func (m *machine) refusesToStart(binary, words string) {
 	}
 }
 
+// keepsOldClientWaiting reserves a lock, and wants the old command at another machine to wait for its release.
+func (m *machine) keepsOldClientWaiting(old string, at *machine) {
+	t := m.t
+	conchtest.Start(t, m.socket, "acquire", "x", "--for", "1h", "--owner", "me").Exits(exit.OK)
+	waiter := child.Start(t, exec.Command(old, "lock", "x", "--label", "old-client", "--addr", at.socket, "--", "echo", "ran"))
+	conchtest.Wait(t, "the old client among the waiters", func() bool {
+		_, out, _ := runConch(t, "why", "x", "--addr", m.socket)
+		return strings.Contains(out, "old-client")
+	})
+	child.Start(t, exec.Command(old, "lock", "x", "--wait", "2s", "--addr", at.socket, "--", "true")).Exits(exit.NotAcquired)
+	if waiter.Out.Len() > 0 {
+		t.Fatalf("the old client has got a reserved lock: %s", waiter.Printed())
+	}
+	conchtest.Start(t, m.socket, "release", "x", "--owner", "me").Exits(exit.OK)
+	waiter.Expect("ran")
+	waiter.Exits(exit.OK)
+}
+
 func TestMarkShutsOutTheOldRelease(t *testing.T) {
 	longtest.SkipUnlessDeep(t)
 	const healthy = "survives 1 failure"
@@ -96,7 +114,15 @@ func TestMarkShutsOutTheOldRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	t.Log("They prevent the first use, also at a spare that has no link to d.")
+	t.Log("An old peer gives no long lease, no detached lock and no step, and no plain hold instead.")
+	for _, line := range []string{"lock x --lease 5m -- echo ran", "acquire x --for 5m", "lock x --owner me -- echo ran"} {
+		p := conchtest.Start(t, d.socket, strings.Fields(line)...)
+		if code := p.Wait(); code != 1 || p.Out.Len() > 0 || !strings.Contains(p.Printed(), "upgrade all members") {
+			t.Errorf("%s exits with %d: %s", line, code, p.Printed())
+		}
+	}
+
+	t.Log("Old members prevent the first use, also at a spare that has no link to d.")
 	allow := a.newSpare("e").embed()
 	conchtest.Wait(t, "a refusal that names both", func() bool {
 		err := allow()
@@ -122,6 +148,8 @@ func TestMarkShutsOutTheOldRelease(t *testing.T) {
 	lock(a, "30s", exit.OK)
 	works(c, current)
 	works(d, current)
+
+	a.keepsOldClientWaiting(old, d)
 
 	t.Log("The old release cannot join any more.")
 	f := a.newSpare("f")
