@@ -58,6 +58,13 @@ def test_a_process_that_has_left_its_job_may_wait(one, other, name, monkeypatch)
             other.lock(name, wait=0)
 
 
+def test_a_job_of_another_cluster_does_not_count(one, other, name, monkeypatch):
+    with one.lock(name) as hold:
+        monkeypatch.setenv("CONCH_HELD_BY_JOB", f"{os.getppid()} {hold.token + 1} {name}")
+        with pytest.raises(conch.Taken):
+            other.lock(name, wait=0)
+
+
 def test_a_block_cannot_take_the_lock_of_its_job(cluster, one, name, background):
     with one.lock(name, once="k"):
         with pytest.raises(conch.ConchError, match="the job around this call"):

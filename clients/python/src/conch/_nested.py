@@ -17,6 +17,7 @@ from collections.abc import AsyncIterator
 from ._calls import ask
 from ._client import OPEN_TIME, Client
 from ._errors import ConchError, NotAcquired
+from ._link import Message
 
 
 def caller() -> object:
@@ -43,12 +44,13 @@ async def outside_job(client: Client, lock: str, tries: bool, is_job: bool) -> A
             holds = [hold] if inside is not False or tries else []
     if is_job and (rerun := os.environ.get("CONCH_RERUN")):  # Earlier releases set only this.
         holds.append(rerun)
-    if holds and await _holder(client, lock) in holds:
+    holder = await _holder(client, lock) if holds else {}
+    if holder and f"{holder.get('token')} {holder['lock']}" in holds:
         raise _error(lock)
     try:
         yield
     except NotAcquired:
-        if inside:  # The view may have lacked the holder.
+        if inside and (not holder or holder.get("silent")):  # The view may have missed the job.
             raise _error(lock) from None
         raise
 
@@ -72,14 +74,14 @@ def _error(lock: str) -> ConchError:
     )
 
 
-async def _holder(client: Client, lock: str) -> str | None:
-    """Return the holder's token and the lock. An environment may tell of a hold that has ended."""
+async def _holder(client: Client, lock: str) -> Message:
+    """Return the holder and its lock, or {}. The environment may be about another hold."""
     with contextlib.suppress(ConchError):
         answer = await ask(client, "Views/Get", OPEN_TIME, lock=lock)
         for seen in answer.get("view", {}).get("locks", []):
             if "holder" in seen:
-                return f"{seen['holder'].get('token')} {seen['name']}"
-    return None
+                return {**seen["holder"], "lock": seen["name"]}
+    return {}
 
 
 def _descends_from(ancestor: str) -> bool | None:
