@@ -124,7 +124,7 @@ func (m *Member) withAddrs(c algo.Configuration) algo.Configuration {
 // callAbsent lets a voter with a majority call the members that have no link with it, a few at a time.
 // Such a member may know only addresses that are out of date, and then asks the caller for its version.
 func (m *Member) callAbsent() {
-	for turn := 0; sleep(m.ctx, askLongest); turn += askMany {
+	for turn := 0; backoff.Sleep(m.ctx, askLongest); turn += askMany {
 		s := m.cluster.Load().Survey()
 		if own, _ := s.Member(s.Self); !own.Votes || !m.current() {
 			continue

@@ -205,7 +205,7 @@ func (j *joiner) foundFromFile(ctx context.Context, answers []func() greeting) e
 		addrs[g.key] = g.addr
 	}
 	if time.Since(j.vacancy.opened) < quietTime { // The hosts are asked again after that.
-		sleep(ctx, quietTime-time.Since(j.vacancy.opened))
+		backoff.Sleep(ctx, quietTime-time.Since(j.vacancy.opened))
 		return cmp.Or(context.Cause(ctx), j.round(ctx))
 	}
 	if err := j.vacancy.awaitQuiet(ctx); err != nil {

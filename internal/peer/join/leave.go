@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 // This file has the ways in which a member finds that it is none any more.
@@ -57,9 +58,9 @@ func (m *Member) retire() {
 	_, named := m.Configuration().Member(algo.PeerName(m.ownKeys().Name))
 	lockedOut := named && m.leaving.Load() == 0 && !m.abandoned()
 	m.save(func(k *keys) { k.State, k.LockedOut = Removed, lockedOut })
-	for m.leaving.Load() > 0 && sleep(m.ctx, lingerTime/10) {
+	for m.leaving.Load() > 0 && backoff.Sleep(m.ctx, lingerTime/10) {
 	}
-	if sleep(m.ctx, lingerTime) {
+	if backoff.Sleep(m.ctx, lingerTime) {
 		m.cluster.Load().Node.Fail(errRemoved(m.ownKeys().Name))
 	}
 }

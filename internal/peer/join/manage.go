@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/audit"
 	"github.com/conchlock/conch/internal/peer/voters"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/view"
 )
 
@@ -202,7 +203,7 @@ func (m *Member) unaware(ctx context.Context, others []algo.Member, version uint
 				if r, ok := m.ask(ctx, other.Addr, hasKey(other.Key)); ok && r.Version >= version && (!newCA || !r.LacksCA) {
 					return
 				}
-				if !sleep(ctx, confirmTime/10) {
+				if !backoff.Sleep(ctx, confirmTime/10) {
 					names[i] = string(other.Name)
 					return
 				}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 // slowAdmission is how long a request to join may take before the user hears why.
@@ -28,9 +29,9 @@ func WithPatience(parent context.Context, timeout time.Duration) (context.Contex
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		sleep(ctx, timeout)
+		backoff.Sleep(ctx, timeout)
 		total := max(timeout, time.Duration(needed.Load()))
-		sleep(ctx, total-timeout)
+		backoff.Sleep(ctx, total-timeout)
 		cancel(fmt.Errorf("gave up after %s", total))
 	}()
 	return ctx, func() { cancel(nil); <-done }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 const (
@@ -56,7 +57,7 @@ func (h Host) openVacancy(listen string, cert *tls.Certificate) (*vacancy, error
 			if conn, err := listener.Accept(); err == nil {
 				v.work.Go(func() { v.answer(ctx, conn) })
 			} else {
-				sleep(ctx, 50*time.Millisecond) // The process may be out of file descriptors.
+				backoff.Sleep(ctx, 50*time.Millisecond) // The process may be out of file descriptors.
 			}
 		}
 	})
@@ -123,18 +124,8 @@ func (v *vacancy) awaitQuiet(ctx context.Context) error {
 		if time.Since(v.opened) >= quietTime {
 			return nil
 		}
-		if !sleep(ctx, quietTime/50) {
+		if !backoff.Sleep(ctx, quietTime/50) {
 			return context.Cause(ctx)
 		}
-	}
-}
-
-// sleep reports false if ctx has ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
