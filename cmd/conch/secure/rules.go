@@ -26,7 +26,8 @@ string or a list of strings:
          voters  change the voters, their addresses and the TTL; only with locks = "*"
 
 Anything that no rule allows is refused. Rules only allow, so their order does not matter.
-Each of the other rights includes see. A client can always release its own locks.
+Each of the other rights includes see. A client needs no right to release a lock,
+unless that lock has a long lease or is detached.
 
 A client with a limited credential (conch invite --rights) may do only what both the credential
 and the rules allow.

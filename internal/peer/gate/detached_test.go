@@ -166,10 +166,10 @@ func TestStaleTimerRemovesNothing(t *testing.T) {
 		r := c.at("a").Reservation("build")
 		c.want(r.Acquire(c.soon(), 30*time.Second), nil)
 		pass(time.Second)
-		c.Crash("c")
 		c.Cut("c")
-		c.Restart("c")
-		c.want(r.Renew(c.soon(), time.Hour), nil)
+		pass(2 * ttl)
+		c.want(c.at("d").Reservation("build").Renew(c.soon(), time.Hour), nil)
+		c.Crash("d") // Its link to c would deliver the renewal later.
 		pass(time.Minute)
 		c.Heal("c")
 		pass(4 * ttl)
