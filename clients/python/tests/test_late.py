@@ -139,7 +139,7 @@ def test_a_lease_counts_from_the_request(proxy, connect, name, monkeypatch):
 
     proxy.rules["KeepAlive"] = proxy.rules["Ticket"] = proxy.hang
     proxy.once("Acquire", slow)
-    assert 0 < connect(proxy.addr).lock(name).left() < 5
+    assert 0 < connect(proxy.addr, ttl=15).lock(name).left() < 5
 
 
 def test_a_hold_is_lost_after_the_machine_has_slept(proxy, connect, other, name, monkeypatch):
