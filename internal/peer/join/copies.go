@@ -24,13 +24,8 @@ type knownCopy struct {
 // isCopy reports whether the machine with a member's key and address was seen to be a copy.
 func (k keys) isCopy(m algo.Member) bool { return slices.Contains(k.Copies, knownCopy{m.Key, m.Addr}) }
 
-// followsCopy reports whether a reply has a version in which a known copy is a member.
-func (k keys) followsCopy(r reply) bool {
-	return r.Configuration != nil && slices.ContainsFunc(r.Configuration.Members, k.isCopy)
-}
-
-// askSome checks the new calls, and returns the replies of some members and callers. It leaves out those
-// of copies, and of callers whose version may have a copy as a member.
+// askSome checks the new calls, and returns the replies of some members and callers. While a copy is
+// known, it leaves out all callers. Copies come in groups, and those whose originals are down look like moves.
 func (m *Member) askSome(c algo.Configuration, members, callers []algo.Member) []reply {
 	calls := slices.DeleteFunc(m.places.takeUnchecked(c), func(r relocation) bool { return m.ownKeys().isCopy(r.member()) })
 	originals := make([]algo.Member, len(calls))
@@ -43,13 +38,9 @@ func (m *Member) askSome(c algo.Configuration, members, callers []algo.Member) [
 			m.noteCopy(call)
 		}
 	}
-	k, fromCallers, replies := m.ownKeys(), all[len(calls):], all[len(calls)+len(callers):]
-	for i, caller := range callers {
-		r := fromCallers[i]
-		doubtful := !r.Listed && len(k.Copies) > 0 // A version that lacks this member is not shown to it.
-		if !k.isCopy(caller) && !k.followsCopy(r) && !doubtful {
-			replies = append(replies, r)
-		}
+	replies := all[len(calls):]
+	if len(m.ownKeys().Copies) > 0 {
+		replies = replies[len(callers):]
 	}
 	return slices.DeleteFunc(replies, func(r reply) bool { return r.Version == 0 })
 }
