@@ -114,13 +114,7 @@ func TestMarkShutsOutTheOldRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	t.Log("An old peer gives no long lease, no detached lock and no step, and no plain hold instead.")
-	for _, line := range []string{"lock x --lease 5m -- echo ran", "acquire x --for 5m", "lock x --owner me -- echo ran"} {
-		p := conchtest.Start(t, d.socket, strings.Fields(line)...)
-		if code := p.Wait(); code != 1 || p.Out.Len() > 0 || !strings.Contains(p.Printed(), "upgrade all members") {
-			t.Errorf("%s exits with %d: %s", line, code, p.Printed())
-		}
-	}
+	wantNoReservations(t, d)
 
 	t.Log("Old members prevent the first use, also at a spare that has no link to d.")
 	allow := a.newSpare("e").embed()
@@ -167,4 +161,15 @@ func TestMarkShutsOutTheOldRelease(t *testing.T) {
 	}
 	c.refusesToStart(old, "voters is 259")
 	works(c, current)
+}
+
+func wantNoReservations(t *testing.T, old *machine) {
+	t.Helper()
+	t.Log("An old peer gives no long lease, no detached lock and no step, and no plain hold instead.")
+	for _, line := range []string{"lock x --lease 5m -- echo ran", "acquire x --for 5m", "lock x --owner me -- echo ran"} {
+		p := conchtest.Start(t, old.socket, strings.Fields(line)...)
+		if code := p.Wait(); code != 1 || p.Out.Len() > 0 || !strings.Contains(p.Printed(), "upgrade all members") {
+			t.Errorf("%s exits with %d: %s", line, code, p.Printed())
+		}
+	}
 }

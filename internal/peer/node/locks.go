@@ -80,8 +80,9 @@ func (n *Node) Begin(name string, r locker.Request) (*Hold, func(context.Context
 	case w.granted == nil && !errors.Is(w.hold.Cause(), fault.ErrLost):
 		return &w.hold, nil, nil
 	}
+	waiting := r // The closure would move r to the heap for callers that do not wait, too.
 	return nil, func(ctx context.Context) (*Hold, error) {
-		if r.Try {
+		if waiting.Try {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeoutCause(ctx, locker.TryFor, fault.ErrCannotTell)
 			defer cancel()
@@ -91,7 +92,7 @@ func (n *Node) Begin(name string, r locker.Request) (*Hold, func(context.Context
 		}
 		if errors.Is(w.hold.Cause(), fault.ErrLost) {
 			w.hold.Release() // a disk that hung has cost it its lease: nobody has seen it
-			return n.Acquire(ctx, name, r)
+			return n.Acquire(ctx, name, waiting)
 		}
 		return &w.hold, nil
 	}, nil
