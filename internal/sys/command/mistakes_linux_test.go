@@ -38,7 +38,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a command outlives us and the keeper", "KilledTogether", "attributes", "Pdeathsig: unix.SIGKILL", "Pdeathsig: 0"},
 	{"what we have started outlives us", "Killed/with", "Keep", "			j.end(seen, true)\n", ""},
 	{"what the command has left behind outlives us", "DeadKeeperIsReplaced", "runner.loop", "r.exited && !r.relieved", "false"},
-	{"background work has no keeper for a moment", "KeeperStays", "runner.exit", "len(r.tree.orphans()) == 0", "true"},
+	{"background work has no keeper for a moment", "KeeperStays", "runner.exit", "!r.tree.hasAdopted()", "true"},
 	{"the keeper goes by the group alone", "Killed", "job.has", "j.Group != 0 && p.group == j.Group || j.named(p.thread)", "j.Group != 0 && p.group == j.Group"},
 	{"the keeper goes by the environment alone", "Killed", "job.has", "j.Group != 0 && p.group == j.Group || j.named(p.thread)", "j.named(p.thread)"},
 	{"while we are stopped the command works on", "RunnerStopped", "Keep", "			j.end(seen, false)\n", ""},

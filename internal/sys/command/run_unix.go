@@ -372,7 +372,7 @@ func (r *runner) exit(status unix.WaitStatus) {
 	if r.spec.Service && !r.spec.CommandOnly && r.result.Code != 0 {
 		r.told = true
 	}
-	if len(r.tree.orphans()) == 0 {
+	if !r.tree.hasAdopted() {
 		r.keeper.end() // Without a keeper, reap tells for certain whether anybody is left.
 	}
 	r.send(0) // is anybody left in the group?

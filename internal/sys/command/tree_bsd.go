@@ -52,6 +52,8 @@ func inGroup(group int) []process {
 // orphans: those of others do not become ours.
 func (t *tree) orphans() []int { return nil }
 
+func (t *tree) hasAdopted() bool { return false }
+
 // leftBy reports whether one of the processes is in the group of a runner's command, which waits for
 // that group even after the command has ended. A group without a leader counts if it is in the
 // runner's session, because nothing tells who has started it.

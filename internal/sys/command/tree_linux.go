@@ -130,18 +130,35 @@ func (t *tree) orphans() []int {
 		}
 		return found
 	}
-	return slices.DeleteFunc(childrenOf("/proc/self"), func(pid int) bool { return t.strangers[pid] || pid == t.keeper.pid })
+	return slices.DeleteFunc(childrenOf("/proc/self"), t.outside)
 }
+
+// hasAdopted reports whether the command has left orphans. Every run asks, so hasAdopted reads only the
+// children of the main thread, to which the kernel gives all orphans.
+func (t *tree) hasAdopted() bool {
+	if !t.adopts {
+		return len(t.orphans()) > 0
+	}
+	return len(slices.DeleteFunc(threadChildren("/proc/self", strconv.Itoa(os.Getpid())), t.outside)) > 0
+}
+
+// outside reports whether a child of ours is no part of the job.
+func (t *tree) outside(pid int) bool { return t.strangers[pid] || pid == t.keeper.pid }
 
 // childrenOf returns the children of the process with the given directory in /proc.
 func childrenOf(dir string) (found []int) {
 	threads, _ := os.ReadDir(dir + "/task")
 	for _, thread := range threads {
-		list, _ := os.ReadFile(dir + "/task/" + thread.Name() + "/children")
-		for _, field := range bytes.Fields(list) {
-			if pid, err := strconv.Atoi(string(field)); err == nil {
-				found = append(found, pid)
-			}
+		found = append(found, threadChildren(dir, thread.Name())...)
+	}
+	return found
+}
+
+func threadChildren(dir, thread string) (found []int) {
+	list, _ := os.ReadFile(dir + "/task/" + thread + "/children")
+	for _, field := range bytes.Fields(list) {
+		if pid, err := strconv.Atoi(string(field)); err == nil {
+			found = append(found, pid)
 		}
 	}
 	return found
