@@ -1,6 +1,7 @@
 package archtest
 
 import (
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -43,6 +44,9 @@ func groupOf(pkg string) (group string) {
 
 func TestGroupsImportOnlyDownwards(t *testing.T) {
 	t.Parallel()
+	if _, err := exec.LookPath("go"); err != nil {
+		t.Skip("there is no go command in PATH")
+	}
 	for _, system := range []string{"linux", "darwin", "windows"} {
 		list := output(t, "../..", []string{"GOOS=" + system}, "go", "list", "-e", "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./...")
 		for line := range strings.Lines(list) {

@@ -17,7 +17,7 @@ func TestWaitReportsOutage(t *testing.T) {
 	}
 	defer silent.Close()
 	_, addr := conchtest.Alone(t, "--peer", "b="+silent.Addr().String())
-	r := conchtest.StartLock(t, addr, "x", "-w", "0.9", "-E", "0", "--", "echo", "never")
+	r := conchtest.StartLock(t, addr, "x", "-w", "0.9", "-E", "0", "--", "hostname")
 	if r.Wait() != 0 || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "no majority") {
 		t.Errorf("%v, stdout %q, stderr %q", r.ProcessState, r.Out.String(), r.Err.String())
 	}

@@ -55,8 +55,9 @@ func TestAdminRules(t *testing.T) {
 		t.Fatal(err)
 	}
 	peers := threePeers(t)
-	ruled, _ := adminPeer(t, conch.Peers{"a": peers["a"]}, "--tls-cert", authority.Peer(t, "a"), "--rules", rules)
-	open, _ := adminPeer(t, conch.Peers{"a": peers["b"]}, "--tls-cert", authority.Peer(t, "a"))
+	cert := authority.Peer(t, "a") // Windows cannot replace the file while the first peer reads it.
+	ruled, _ := adminPeer(t, conch.Peers{"a": peers["a"]}, "--tls-cert", cert, "--rules", rules)
+	open, _ := adminPeer(t, conch.Peers{"a": peers["b"]}, "--tls-cert", cert)
 	paths := []string{"/healthz", "/readyz", "/metrics", "/ui/", "/debug/pprof/"}
 	for who, want := range map[string]struct{ ruled, open string }{
 		"seer": {"yyyy-", "yyyyy"}, "operator": {"yyyyy", "yyyyy"}, "job": {"yy---", "yyyyy"}, "nobody": {"yy---", "yy---"}, "plain": {"yy---", "yyyyy"},
