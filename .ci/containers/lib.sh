@@ -24,10 +24,12 @@ prints() {
 
 # block MARK prints the code block that follows the comment <!-- MARK --> in the manual.
 block() {
+	local pages=("$root"/docs/*.md)
+	[ ! -e "$root/packaging/README.md" ] || pages+=("$root/packaging/README.md") # Earlier releases lack it.
 	awk -v mark="<!-- $1 -->" '$0 == mark { fences = 2; next }
 		fences && /^```/ { fences--; next }
 		fences == 1 { print; found = 1 }
-		END { if (!found) { print "the manual has no block " mark >"/dev/stderr"; exit 1 } }' "$root"/docs/*.md
+		END { if (!found) { print "the manual has no block " mark >"/dev/stderr"; exit 1 } }' "${pages[@]}"
 }
 
 # manual MARK runs such a block.

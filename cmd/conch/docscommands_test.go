@@ -4,7 +4,6 @@ import (
 	"io/fs"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,20 +17,16 @@ var written = regexp.MustCompile("(?m)(?:^\\s*(?:\\$ )?|`)(?:conch|go run \\./cm
 func TestDocsCommands(t *testing.T) {
 	t.Parallel()
 	root := os.DirFS("../..")
-	pages, err := fs.Glob(root, "docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	chapters, err := fs.Glob(root, "docs/*/README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	internals, err := fs.Glob(root, "docs/internals/[a-z]*.md")
-	if err != nil {
-		t.Fatal(err)
+	pages := []string{"README.md", "CONTRIBUTING.md", "packaging/README.md"}
+	for _, pattern := range []string{"docs/*.md", "docs/*/README.md", "docs/internals/[a-z]*.md", "internal/*/README.md", "internal/sys/*/README.md"} {
+		matches, err := fs.Glob(root, pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages = append(pages, matches...)
 	}
 	found := 0
-	for _, page := range slices.Concat(pages, chapters, internals, []string{"README.md", "CONTRIBUTING.md"}) {
+	for _, page := range pages {
 		text, err := fs.ReadFile(root, page)
 		if err != nil {
 			t.Fatal(err)
