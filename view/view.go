@@ -49,7 +49,8 @@ type Lock struct {
 	Lent *Lent `json:"lent,omitempty"`
 	// Note is what the latest holder that left a note has left, and Runs are the latest
 	// runs that were to be done once, the oldest first; see Hold.SetNote and Once in
-	// package conch. Both are only set in a view of this lock alone.
+	// package conch. Both are only set in a view of this lock alone. They may include a write
+	// that is still under way, which the next holder may not see if the writer leaves first.
 	Note string `json:"note,omitempty"`
 	Runs []Run  `json:"runs,omitempty"`
 	// Blocked is the Blocked of the view. View.Lock sets it, for Explain.
