@@ -378,3 +378,16 @@ def test_a_peer_that_ignores_the_owner(one, other, proxy, name):
     with pytest.raises(conch.ReservationsUnsupported, match="upgrade"):
         one.lock(name, owner="me")
     assert_free(other, name)
+
+
+def test_a_removal_outlasts_a_refusal(site, connect, name, monkeypatch):
+    client = connect(site.addr["a"])
+    hold, take = client.lock(name, lease=HOUR), _owner.Owner._take
+
+    async def refuse_once(*_):
+        monkeypatch.setattr(_owner.Owner, "_take", take)
+        raise conch.TooMany("the peer is full")
+
+    monkeypatch.setattr(_owner.Owner, "_take", refuse_once)
+    hold.release()
+    client.lock(name, wait=SOON).release()

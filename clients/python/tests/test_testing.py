@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import pickle
 import re
 import subprocess
 import sys
@@ -39,6 +40,16 @@ def test_a_lazy_client_reports_a_missing_peer_at_its_call(tmp_path):
     asyncio.run(main())
     with conch.Conch(f"unix:{tmp_path}/s", lazy=True) as client, pytest.raises(conch.NoPeer):
         client.lock("x", wait=0)
+
+
+@pytest.mark.parametrize("lazy", [False, True])
+def test_an_unused_client_can_be_sent_to_another_process(cluster, name, lazy):
+    async def main():
+        made = conch.AsyncConch(cluster.addr["a"], lazy=lazy)
+        async with pickle.loads(pickle.dumps(made)) as client, client.lock(name, once="k") as hold:
+            return hold.token
+
+    assert asyncio.run(main()) > 0
 
 
 def test_a_lazy_client_stays_closed(cluster, name):

@@ -59,6 +59,28 @@ def _access(
     return addrs or found.addrs, not addrs, Credentials(found.context, invited=True)
 
 
+def _settings(
+    addr: str | Sequence[str] | None,
+    tls: TLS | ssl.SSLContext | None,
+    credential: str | None,
+    ttl: float | None,
+    label: str,
+    alone: bool,
+    eager: bool,
+) -> Settings:
+    """Complete the arguments of a client from the environment."""
+    addrs, learns, credentials = _access(addr, tls, credential)
+    follows = not (addr or credentials or os.environ.get("CONCH_ADDR")) and len(addrs) == 1
+    return Settings(addrs, credentials, ttl, label, alone, eager, learns, follows)
+
+
+class _RunningJobs(weakref.WeakValueDictionary[str, Holding]):
+    """The holds of a client's jobs, by lock. Unlike its base, it lets pickle copy a new client."""
+
+    def __reduce__(self) -> tuple[type, tuple[()]]:
+        return type(self), ()
+
+
 class BaseConch:
     """The settings of a client, and its life in this process and in forked ones."""
 
@@ -84,26 +106,26 @@ class BaseConch:
                 if name in os.environ:
                     _arguments.warn(f"${name} is empty, so it is not used; set it, or unset it")
         seconds = None if ttl is None else _arguments.seconds("ttl", ttl)
-
-        @functools.cache
-        def settings() -> Settings:
-            addrs, learns, credentials = _access(addr, tls, credential)
-            follows = not (addr or credentials or os.environ.get("CONCH_ADDR")) and len(addrs) == 1
-            return Settings(addrs, credentials, seconds, label, alone, eager, learns, follows)
-
-        if not lazy:
-            settings()
+        self._find = functools.partial(
+            _settings, addr, tls, credential, seconds, label, alone, eager
+        )
+        self._found = None if lazy else self._find()
+        # Without ttl, a session lasts longer than this if the TTL of the peers is long.
         self.ttl = DEFAULT_TTL if seconds is None else seconds
         self.label = label
         self.closed = False
-        self._settings, self._lazy = settings, lazy
+        self._lazy = lazy
         self._clients: dict[int, Client] = {}
-        self._jobs: weakref.WeakValueDictionary[str, Holding] = weakref.WeakValueDictionary()
+        self._jobs = _RunningJobs()
         self._closer: int | None = None  # It is the thread that has called close.
         # Every hold refers to its client, so a client is only collected when it holds nothing.
         # At exit, other threads or child processes may still work, so the leases must run out.
         finalizer = weakref.finalize(self, _close_later, self._clients)
         finalizer.atexit = False  # type: ignore[misc, unused-ignore]
+
+    def _settings(self) -> Settings:
+        self._found = self._found or self._find()
+        return self._found
 
     @functools.cached_property
     def addr(self) -> str:
