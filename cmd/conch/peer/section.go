@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/lab/cluster"
+	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 // section is how a peer enters the critical section by itself.
@@ -28,7 +29,7 @@ func enterRepeatedly(ctx context.Context, peer *conch.Peer, o section, out *show
 	mutex := peer.Mutex(o.Lock)
 	awaitPeers(ctx, peer, o.patience)
 	for i := 0; o.Entries == 0 || i < o.Entries; {
-		if !pause(ctx, around(random, o.Every)) {
+		if !backoff.Sleep(ctx, around(random, o.Every)) {
 			return nil
 		}
 		work := around(random, o.Work)
@@ -65,7 +66,7 @@ func awaitPeers(ctx context.Context, peer *conch.Peer, patience func() time.Dura
 	const every = 5 * time.Millisecond
 	missing := func(p conch.PeerStatus) bool { return !p.Up }
 	for waited := time.Duration(0); waited < patience(); waited += every {
-		if !slices.ContainsFunc(peer.Status().Peers, missing) || !pause(ctx, every) {
+		if !slices.ContainsFunc(peer.Status().Peers, missing) || !backoff.Sleep(ctx, every) {
 			return
 		}
 	}
@@ -101,12 +102,12 @@ func (o section) stay(ctx context.Context, work time.Duration) error {
 			<-ctx.Done()
 		}
 		for enters > o.Linger && o.killIsDue() {
-			if !pause(ctx, 5*time.Millisecond) {
+			if !backoff.Sleep(ctx, 5*time.Millisecond) {
 				break
 			}
 		}
 	}
-	pause(ctx, work)
+	backoff.Sleep(ctx, work)
 	return nil
 }
 
@@ -139,14 +140,4 @@ func (o section) random(name string) *rand.Rand {
 // around returns a duration between half and one and a half of d.
 func around(random *rand.Rand, d time.Duration) time.Duration {
 	return d/2 + time.Duration(random.Int64N(int64(d)+1))
-}
-
-// pause waits for d, and says whether ctx let it.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -37,7 +37,10 @@ func (t *Timers) Saw(lock string, number algo.Token, r *Reservation, now algo.In
 		old.Reservation, old.Number = *r, number
 		return
 	default:
-		t.Forget(lock, old.Nonce)
+		delete(t.locks, lock)
+		if t.clients[old.Client]--; t.clients[old.Client] == 0 {
+			delete(t.clients, old.Client)
+		}
 	}
 	if r == nil {
 		return
@@ -49,16 +52,6 @@ func (t *Timers) Saw(lock string, number algo.Token, r *Reservation, now algo.In
 	ends := now.Add(length + algo.Duration(float64(length)*2*float64(drift)/1e6) + 1)
 	t.locks[lock], t.next = &Timer{Reservation: *r, Number: number, Ends: ends}, min(t.next, ends)
 	t.clients[r.Client]++
-}
-
-// Forget drops the timer of a lock, if it is for that nonce.
-func (t *Timers) Forget(lock string, nonce uint64) {
-	if old := t.locks[lock]; old != nil && old.Nonce == nonce {
-		delete(t.locks, lock)
-		if t.clients[old.Client]--; t.clients[old.Client] == 0 {
-			delete(t.clients, old.Client)
-		}
-	}
 }
 
 // Due returns the locks whose timers have ended, sorted, and each timer only once. No other timer ends

@@ -91,7 +91,7 @@ func WithoutNames(warning string) string {
 	return warning
 }
 
-// isJob reports whether the text of a memo has the record of a job. Only such memos may use the reserve
+// isJob reports whether the text of a memo has the record of a job. Only such memos may use the headroom
 // of a full store.
 func isJob(text string) bool {
 	m, err := memo.Decode([]byte(text))

@@ -1,14 +1,14 @@
 package records
 
 // Voters count some overhead for each lock. A backup that is larger than roomy with it may have come from
-// a store whose jobs had grown into the reserve.
+// a store whose jobs had grown into the headroom.
 const (
 	overhead = 100
 	roomy    = 60 << 20
 )
 
 // plan says in which order the memos of a checked backup are restored. Only jobs that have a record can
-// use the reserve of a store. So a large backup begins with a seed of each record, and lets these grow
+// use the headroom of a store. So a large backup begins with a seed of each record, and lets these grow
 // after all other memos are in place. Each list is sorted.
 func (b Backup) plan() (seeds []Saved, rounds [][]Saved) {
 	size := 0

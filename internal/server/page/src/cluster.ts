@@ -63,7 +63,6 @@ export interface Job {
   running?: Run;
   failing: boolean;
   due?: string;
-  overdue: boolean;
   cron?: boolean;
   missed?: number;
   last_missed?: string;
