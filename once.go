@@ -2,6 +2,7 @@ package conch
 
 import (
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/conchlock/conch/internal/jobs/memo"
@@ -258,4 +259,12 @@ func WithProgram(name string) Option {
 // With WithLease, another goroutine also calls f when renewals begin to fail, and when they work again.
 func WithWarnings(f func(warning string)) Option {
 	return func(o *settings) { o.warn = f }
+}
+
+// warner returns the function of WithWarnings, or the default.
+func (s *settings) warner(lock string) func(string) {
+	if s.warn != nil {
+		return s.warn
+	}
+	return func(text string) { slog.Warn("conch: "+text, "lock", lock) }
 }

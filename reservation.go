@@ -79,7 +79,7 @@ func (r *Reservation) acquire(ctx context.Context, length time.Duration, try boo
 		request.Try = try
 		inJob, _ := r.mutex.heldBy(ctx, outerJobOf(r.mutex.name), try)
 		if inJob || r.mutex.heldWithin(ctx) != nil { // Only the owner's own step does not keep it waiting.
-			if err := o.Renew(ctx, length); !errors.Is(err, ErrNotReserved) {
+			if err := o.Renew(ctx, length); !fault.IsAnswer(ctx, err, ErrNotReserved) {
 				return err
 			}
 			return ErrSelfDeadlock
@@ -163,7 +163,7 @@ func (m *Mutex) ownerOf(s *settings) reserved.Owner {
 func (m *Mutex) take(ctx context.Context, s *settings, check func(context.Context, locker.Hold) error) (h locker.Hold, err error) {
 	switch {
 	case s.lease != nil:
-		return m.agent().Lock(ctx, m.name, s.Request, reserved.Lease{Length: *s.lease, Check: check, Warn: s.warn})
+		return m.agent().Lock(ctx, m.name, s.Request, reserved.Lease{Length: *s.lease, Check: check, Warn: s.warner(m.name)})
 	case s.owner != nil:
 		h, err = m.ownerOf(s).Step(ctx, s.Request)
 	default:

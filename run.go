@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -40,7 +39,7 @@ type run struct {
 }
 
 func newRun(lock string, o *settings) *run {
-	r := &run{warn: o.warn, tries: o.Try, outlasts: o.lease != nil}
+	r := &run{warn: o.warner(lock), tries: o.Try, outlasts: o.lease != nil}
 	r.Run = memo.Run{Key: o.key, By: o.Label, Program: o.program}
 	r.Schedule, r.Started, r.Grace = o.schedule, o.started, DefaultGrace
 	r.Rerun, r.Force = o.rerun, o.force
@@ -55,9 +54,6 @@ func newRun(lock string, o *settings) *run {
 	}
 	if r.Program == "" && len(os.Args) > 0 {
 		r.Program = strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
-	}
-	if r.warn == nil {
-		r.warn = func(text string) { slog.Warn("conch: "+text, "lock", lock) }
 	}
 	return r
 }

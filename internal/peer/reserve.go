@@ -98,7 +98,12 @@ func (a audited) steerReserved(ctx context.Context, lock string, h view.Holder, 
 	if d.Now {
 		change.Action, done, r.Until = reservation.Remove, "the reservation is removed at once", time.Now()
 	}
-	if err := a.records.Reserve(ctx, lock, h, change); errors.Is(err, fault.ErrNotReserved) && meansHolder {
+	err := a.records.Reserve(ctx, lock, h, change)
+	if !h.IsReservation() && fault.IsAnswer(ctx, err, fault.ErrNotHeld) { // The step has ended since the view.
+		h.Token, h.Label, h.Since, meansHolder = r.Token, r.Label, r.Since, false
+		err = a.records.Reserve(ctx, lock, h, change)
+	}
+	if fault.IsAnswer(ctx, err, fault.ErrNotReserved) && meansHolder {
 		// The view has shown a write that has failed, and the holder is a plain one.
 		h.Reservation = nil
 		_, err = a.Tell(ctx, h, lock, d)

@@ -119,7 +119,7 @@ func (o Owner) remove(ctx context.Context) (had bool, err error) {
 		had = true
 		return v.Reserve(ctx, o.change(reservation.Remove, 0))
 	})
-	if errors.Is(err, fault.ErrNotReserved) {
+	if fault.IsAnswer(ctx, err, fault.ErrNotReserved) {
 		return had, nil
 	}
 	return had, err
@@ -132,13 +132,36 @@ const (
 	closeTime   = 2 * time.Second
 )
 
-// removeWithin is remove for a caller without a context.
+// removeWithin is remove for a caller without a context. It tries again while a peer or the disks are full.
 func (o Owner) removeWithin(limit time.Duration) (had bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	ctx, stop := backoff.Linger(ctx, o.closed, closeTime)
 	defer stop()
-	return o.remove(ctx)
+	for retry := newRetry(); ; {
+		found, err := o.remove(ctx)
+		had = had || found
+		if full := errors.Is(err, fault.ErrTooMany) || errors.Is(err, fault.ErrNotesFull); !full || !retry.Wait(ctx) {
+			return had, err
+		}
+	}
+}
+
+// enter makes Close wait until leave is called. Close ends the returned context with fault.ErrClosed.
+func (a *Agent) enter(ctx context.Context) (_ context.Context, leave func(), _ error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.closed.Err() != nil {
+		return nil, nil, fault.ErrClosed
+	}
+	a.holds.Add(1)
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(a.closed, func() { cancel(fault.ErrClosed) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+		a.holds.Done()
+	}, nil
 }
 
 // Close ends all long leases with a cause, and tries to free their locks. Detached locks stay.

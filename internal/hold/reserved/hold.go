@@ -22,7 +22,7 @@ type Lease struct {
 	Length time.Duration
 	// Check, if not nil, is called in the first visit. If it fails, nothing is reserved (L13).
 	Check func(context.Context, locker.Hold) error
-	// Warn, if not nil, is told once when renewals fail, and once when they work again.
+	// Warn is told once when renewals fail, and once when they work again.
 	Warn func(string)
 }
 
@@ -42,15 +42,20 @@ func (a *Agent) Lock(ctx context.Context, lock string, r locker.Request, terms L
 	if err := a.from.AllowReservations(ctx, lock, terms.Length, r.Try); err != nil {
 		return nil, err
 	}
+	ctx, leave, err := a.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	ctx, cancel := limit(ctx, r.Try)
 	defer cancel()
 	h := &hold{owner: Owner{a, lock, NewOwner()}, terms: terms, removed: make(chan struct{})}
 	lease.NewGuard(a.clock, nil).Init(&h.Lease, h, nil)
-	err := h.begin(ctx, r)
-	if err == nil {
-		err = a.adopt(h)
+	if err = h.begin(ctx, r); a.closed.Err() != nil {
+		err = fault.ErrClosed
 	}
 	if err == nil {
+		a.holds.Go(func() { h.keep(a.closed) })
 		return h, nil
 	}
 	if h.token != 0 { // A write that has failed may have been stored.
@@ -96,17 +101,6 @@ func (h *hold) believe(sent algo.Instant) {
 	h.Extend(reservation.Deadline(sent, h.terms.Length), lease.Margin(algo.Duration(h.terms.Length)), h.owner.clock())
 }
 
-// adopt renews a hold until it ends.
-func (a *Agent) adopt(h *hold) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.closed.Err() != nil {
-		return fault.ErrClosed
-	}
-	a.holds.Go(func() { h.keep(a.closed) })
-	return nil
-}
-
 // keep renews the hold until it ends, and then waits until its reservation is gone. If the agent is closed
 // first, keep releases the hold.
 func (h *hold) keep(closed context.Context) {
@@ -128,10 +122,6 @@ func (h *hold) keep(closed context.Context) {
 const warnAfter = 5 * time.Second
 
 func (h *hold) renewAndWarn() {
-	if h.terms.Warn == nil {
-		h.renew()
-		return
-	}
 	warned := make(chan struct{})
 	late := time.AfterFunc(warnAfter, func() {
 		defer close(warned)
@@ -163,13 +153,13 @@ func (h *hold) renew() {
 			return
 		}
 		h.obstacle.Store(&err)
-		h.notice(err)
+		h.notice(ctx, err)
 	}
 }
 
 // notice ends the hold if an error says that its reservation is closed or gone.
-func (h *hold) notice(err error) {
-	if errors.Is(err, fault.ErrNotReserved) {
+func (h *hold) notice(ctx context.Context, err error) {
+	if fault.IsAnswer(ctx, err, fault.ErrNotReserved) {
 		h.Ask("", err.Error(), fault.Lost("%w", err))
 	}
 }
@@ -194,7 +184,7 @@ func (h *hold) within(ctx context.Context, f func(context.Context, locker.Visit)
 			result = f(ctx, v)
 			return result
 		})
-		if h.notice(err); err == nil {
+		if h.notice(ctx, err); err == nil {
 			return nil
 		}
 		if errors.Is(err, result) || ctx.Err() != nil { // Otherwise a peer has refused the visit, which may pass.

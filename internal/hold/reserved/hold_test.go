@@ -46,11 +46,17 @@ func (visit) Remember(_ context.Context, change func(*memo.Memo) error) error { 
 
 const length = time.Minute
 
-func lock(t *testing.T, write func(reservation.Change) error) (locker.Hold, error) {
+var terms = Lease{Length: length, Warn: func(string) {}}
+
+func newAgent(t *testing.T, write func(reservation.Change) error) *Agent {
 	start := time.Now()
 	a := NewAgent(&store{write: write}, func() algo.Instant { return algo.Instant(time.Since(start)) }, "test")
 	t.Cleanup(func() { a.Close(fault.ErrClosed) })
-	return a.Lock(t.Context(), "x", locker.Request{}, Lease{Length: length})
+	return a
+}
+
+func lock(t *testing.T, write func(reservation.Change) error) (locker.Hold, error) {
+	return newAgent(t, write).Lock(t.Context(), "x", locker.Request{}, terms)
 }
 
 func TestLeaseCountsFromBeforeTheWrite(t *testing.T) {
@@ -154,4 +160,42 @@ func TestCloseWaitsForRemovals(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRemovalOutlastsRefusals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		// The refused removal is stored after all.
+		answers := []error{nil, fault.ErrNotesFull, fault.ErrNotReserved}
+		h, err := lock(t, func(reservation.Change) (err error) {
+			err, answers = answers[0], answers[1:]
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.(*hold).owner.from.(*store).refusals = 2
+		if err := h.Release(); err != nil || len(answers) > 0 {
+			t.Errorf("Release returns %v, and %d writes are missing", err, len(answers))
+		}
+	})
+}
+
+func TestCloseWaitsForALockUnderWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var removed atomic.Bool
+		a := newAgent(t, func(c reservation.Change) error {
+			<-time.After(time.Second)
+			removed.Store(c.Action == reservation.Remove)
+			return nil
+		})
+		result := make(chan error)
+		go func() { _, err := a.Lock(t.Context(), "x", locker.Request{}, terms); result <- err }()
+		synctest.Wait()
+		if a.Close(fault.ErrClosed); !removed.Load() {
+			t.Error("Close has left the reservation")
+		}
+		if err := <-result; !errors.Is(err, fault.ErrClosed) {
+			t.Errorf("Lock returns %v", err)
+		}
+	})
 }

@@ -23,6 +23,10 @@ type cluster struct {
 
 func run(t *testing.T, test func(c cluster)) {
 	t.Parallel()
+	runAlone(t, test)
+}
+
+func runAlone(t *testing.T, test func(c cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		test(cluster{conchtest.NewInvited(t, 4, func(cfg *conch.Config) { cfg.NoVote = cfg.Name == "d" }), t})
 	})

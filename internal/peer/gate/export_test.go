@@ -7,3 +7,5 @@ func (g *Gate) Limited(limit quota.Limit) *Gate {
 	g.room.limit = limit
 	return g
 }
+
+var ErrUnread = errUnread

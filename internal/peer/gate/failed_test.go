@@ -9,6 +9,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/view"
 )
 
 // failBegin leaves a Begin that has failed on the disk of a alone, and a down.
@@ -67,6 +68,21 @@ func TestForceFindsAStepThatBeginsMeanwhile(t *testing.T) {
 		_, err := c.Peer("c").EndAnyHold(c.soon(), "x", operator)
 		c.want(err, nil)
 		c.want(c.enters(step, ttl).Unlock(), conch.ErrLost)
+	})
+}
+
+func TestForceOutlastsAStepThatEndsMeanwhile(t *testing.T) {
+	run(t, func(c cluster) {
+		r := c.at("a").Reservation("build")
+		c.want(r.Acquire(c.soon(), time.Hour), nil)
+		step := c.lock(c.at("b"), conch.WithOwner("build"))
+		// While somebody watches, a view lags behind the other peers.
+		go func() { _ = c.Peer("c").Watch(c.t.Context(), "x", func(view.View) error { return nil }) }()
+		pass(time.Second)
+		c.want(step.Unlock(), nil)
+		_, err := c.Peer("c").EndAnyHold(c.soon(), "x", operator)
+		c.want(err, nil)
+		c.want(r.Renew(c.soon(), time.Hour), conch.ErrNotReserved)
 	})
 }
 

@@ -138,16 +138,14 @@ func (c *caller) enter(ctx context.Context) (*node.Hold, error) {
 func (c *caller) judge(ctx context.Context, h *node.Hold) (*node.Hold, error) {
 	r, err := c.read(ctx, h)
 	if err == nil {
-		err = c.Claim.Admit(r)
-	}
-	if errors.Is(err, reservation.ErrReserved) {
-		c.report(obstacle{c.lock, r.Nonce})
-	}
-	if err == nil && r == nil && c.Claim.Purpose == reservation.ToBegin {
-		err = c.takeRoom(ctx, h)
-	}
-	if errors.Is(err, fault.ErrNotReserved) && c.Claim.Visits() && c.node.Reserves() {
-		outrankFailedWrites(ctx, h)
+		switch err = c.Claim.Admit(r); {
+		case errors.Is(err, reservation.ErrReserved):
+			c.report(obstacle{c.lock, r.Nonce})
+		case errors.Is(err, fault.ErrNotReserved) && c.Claim.Visits() && c.node.Reserves():
+			outrankFailedWrites(ctx, h)
+		case err == nil && r == nil && c.Claim.Purpose == reservation.ToBegin:
+			err = c.takeRoom(ctx, h)
+		}
 	}
 	if err != nil {
 		_ = h.Release() // The caller has never seen the hold.

@@ -1,7 +1,9 @@
 package gate_test
 
 import (
+	"bytes"
 	"context"
+	"log"
 	"strings"
 	"testing"
 	"time"
@@ -123,5 +125,33 @@ func TestCloseReleasesOnlyLeases(t *testing.T) {
 		c.Crash("a")
 		c.waits(c.rival(c.at("b")), 4*ttl)
 		c.want(h.Unlock(), conch.ErrLost)
+	})
+}
+
+// This test changes the default logger, so it does not run in parallel.
+func TestFailingRenewalsAreLoggedByDefault(t *testing.T) {
+	var logged bytes.Buffer
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	runAlone(t, func(c cluster) {
+		h := c.lock(c.at("d"), conch.WithLease(5*time.Minute))
+		c.Cut("d")
+		pass(2 * time.Minute)
+		c.Heal("d")
+		pass(time.Minute)
+		c.want(h.Unlock(), nil)
+	})
+	if !strings.Contains(logged.String(), "cannot renew the lease") {
+		t.Errorf("the log has no warning:\n%s", &logged)
+	}
+}
+
+func TestCloseEndsTheWaitForALease(t *testing.T) {
+	run(t, func(c cluster) {
+		h, waiter := c.lock(c.at("a")), c.Client("b")
+		time.AfterFunc(4*ttl, func() { _ = waiter.Close() })
+		_, err := waiter.Mutex("x").Lock(c.within(5*ttl), conch.WithLease(time.Hour))
+		c.want(err, conch.ErrClosed)
+		c.want(h.Unlock(), nil)
 	})
 }

@@ -66,7 +66,7 @@ func (c *caller) begin(ctx context.Context) (*node.Hold, error) {
 	}
 	for {
 		h, err := c.unless(ctx, firstRepeatCheck, failIf(true, errRepeats), c.queue)
-		if errors.Is(err, fault.ErrTaken) && !errors.Is(err, reservation.ErrReserved) { // A waiter was in the way of a try.
+		if fault.IsAnswer(ctx, err, fault.ErrTaken) && !errors.Is(err, reservation.ErrReserved) { // A waiter was in the way of a try.
 			if r, unknown := c.voters.Reservation(ctx, c.lock); unknown != nil {
 				return nil, fault.Wait{Text: unknown.Error()}.Wrap(fault.ErrCannotTell)
 			} else if c.Claim.Repeats(r) {
@@ -107,7 +107,7 @@ func (c *caller) skipLine(ctx context.Context, check func(*reservation.Reservati
 	}
 	h, err := c.unless(waiting, firstOwnerCheck, check, func(ctx context.Context) (*node.Hold, error) {
 		for {
-			if h, err := patient.enter(ctx); !errors.Is(err, errUnread) {
+			if h, err := patient.enter(ctx); !fault.IsAnswer(ctx, err, errUnread) {
 				return h, err
 			}
 			c.rest(ctx)

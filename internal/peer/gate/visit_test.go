@@ -131,3 +131,19 @@ func TestPauseUnderALease(t *testing.T) {
 		c.tries(at("a"), nil) // The start that was skipped has reserved nothing.
 	})
 }
+
+func TestResumeDoesNotWaitForAReservation(t *testing.T) {
+	run(t, func(c cluster) {
+		h := c.lock(c.at("d"), conch.WithLease(time.Hour))
+		_, err := c.Peer("a").StorePause(c.soon(), "x", conch.Pausing{}, operator)
+		c.want(err, nil)
+		for _, want := range []bool{true, false} {
+			if paused, err := c.Client("b").ResumeJob(c.soon(), "x", 0, operator); paused != want || err != nil {
+				c.t.Errorf("ResumeJob returns %t, %v; want %t", paused, err, want)
+			}
+		}
+		c.tries(c.at("b"), conch.ErrTaken)
+		c.want(h.Unlock(), nil)
+		c.tries(c.at("b"), nil, conch.Once("key"))
+	})
+}

@@ -2,6 +2,7 @@ package records
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -56,4 +57,21 @@ func (c *Cluster) throughHolder(ctx context.Context, e Edit) Result {
 		}
 	}
 	return Result{}
+}
+
+// resumeReserved ends a pause in a visit if the lock is reserved, and reports whether it has. A
+// reservation can last for weeks, and its owner's steps would stay paused for that long. The visit
+// waits for a running step.
+func (c *Cluster) resumeReserved(ctx context.Context, e Edit) (_ Result, done bool) {
+	for ctx.Err() == nil {
+		reserved, _ := c.Reservation(ctx, e.Lock) // The caller takes the lock after an error, and reports the trouble.
+		if reserved == nil {
+			break
+		}
+		e.Token = reserved.Token
+		if r, err := c.editReserved(ctx, e); !errors.Is(err, ErrLookAgain) {
+			return r, err == nil
+		}
+	}
+	return Result{}, false
 }

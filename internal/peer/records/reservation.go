@@ -77,7 +77,7 @@ func (c *Cluster) visit(ctx context.Context, lock string, token algo.Token, f fu
 	waiting, cancel := context.WithTimeoutCause(ctx, max(time.Second, time.Duration(c.Node.TTL())/2), ErrLookAgain)
 	defer cancel()
 	h, err := c.Locks.Acquire(waiting, lock, locker.Request{Claim: claim})
-	if errors.Is(err, fault.ErrNotReserved) {
+	if fault.IsAnswer(ctx, err, fault.ErrNotReserved) {
 		return fault.Errorf(fault.ErrNotHeld, "nobody holds it with token %d", token)
 	} else if err != nil {
 		return err

@@ -182,3 +182,9 @@ func WaitOf(err error) Wait {
 	}
 	return Wait{}
 }
+
+// IsAnswer is errors.Is for the result of a call with a context. It is false if the error may only
+// repeat the context's cause, which can be about another lock.
+func IsAnswer(ctx context.Context, err, kind error) bool {
+	return errors.Is(err, kind) && !errors.Is(context.Cause(ctx), kind)
+}
