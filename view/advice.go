@@ -36,7 +36,7 @@ func (j *Job) Explain(now time.Time) string {
 
 // Advice returns the zero value if the job is ok or running. Times are in the zone of now.
 func (j *Job) Advice(now time.Time) Advice {
-	name := words.ForShell(j.Name)
+	name := words.LockForShell(j.Name)
 	rerun := fmt.Sprintf("conch lock %s --rerun -- COMMAND", name)
 	switch {
 	case j.State == JobPaused && j.Pause != nil:
@@ -72,7 +72,7 @@ func (j *Job) Advice(now time.Time) Advice {
 
 // keySteps says what to do about ExhaustedKey. A plain --rerun would take the job's latest key instead.
 func (j *Job) keySteps() []Action {
-	name, key, dashes := words.ForShell(j.Name), words.ForShell(j.ExhaustedKey), ""
+	name, key, dashes := words.LockForShell(j.Name), words.ForShell(j.ExhaustedKey), ""
 	if strings.HasPrefix(j.ExhaustedKey, "-") {
 		dashes = "-- "
 	}
@@ -128,7 +128,7 @@ func (j *Job) Warnings(now time.Time) (warnings []string) {
 	}
 	if p := j.Pause; p != nil && p.Overlong {
 		warnings = append(warnings, fmt.Sprintf("%s has been paused for %s, %s. To resume it: conch jobs resume %s",
-			j.Name, age.Format(now.Sub(p.Since)), p.Describe(now), words.ForShell(j.Name)))
+			j.Name, age.Format(now.Sub(p.Since)), p.Describe(now), words.LockForShell(j.Name)))
 	}
 	if r := j.Unchecked; r != nil {
 		warnings = append(warnings, fmt.Sprintf("%s was run on %s %s by an earlier release of Conch, which ignores pauses and --attempts. Upgrade Conch there.",

@@ -69,6 +69,13 @@ func TestReservationsInALocalCluster(t *testing.T) {
 	m.says(exit.Lost, "conch renew x --for 1h --owner $(cat owner)", "it is gone")
 	m.says(0, advice+"conch lock x --try -- true", "The lock is free.")
 
+	m.run(0, "conch acquire --for 1h --owner o -- -x")
+	_, advice, _ = strings.Cut(m.run(0, "conch jobs pause --no-wait -- -x 2>/dev/null"), "To resume it: ")
+	m.says(0, advice, "no longer paused")
+	m.says(0, "conch lock ' -x' --owner o --once first -- true; conch jobs ' -x' --runs", "succeeded")
+	_, advice, _ = strings.Cut(m.run(0, "conch unlock --force --reason test -- -x"), "has stopped: ")
+	m.says(0, advice, "The lock is free.")
+
 	hold := m.start("exec conch hold h --lease 1h --max-time 1ms")
 	hold.Await(`"lost"`)
 	m.run(exit.NotAcquired, "conch lock h --wait 2s -- true") // The program is slow to stop.

@@ -76,9 +76,9 @@ func (o *pauseOptions) pause(ctx context.Context, cmd *cobra.Command, c *client.
 		limit = " for " + age.Exact(o.length)
 	}
 	if paused.Held && o.noWait {
-		limit += ", but its current run goes on"
+		limit += ", but its current run or reservation goes on"
 	}
-	return exit.Result(cmd, map[string]any{"lock": o.lock, "known": paused.Known}, "%s is paused%s. To resume it: conch jobs resume %s\n", o.lock, limit, words.ForShell(o.lock))
+	return exit.Result(cmd, map[string]any{"lock": o.lock, "known": paused.Known}, "%s is paused%s. To resume it: conch jobs resume %s\n", o.lock, limit, words.LockForShell(o.lock))
 }
 
 // storeTime is how long a pause may take before the user hears that it is not stored yet.
@@ -98,7 +98,7 @@ func (o *pauseOptions) store(ctx context.Context, cmd *cobra.Command, c *client.
 	select {
 	case <-done:
 	case <-time.After(storeTime):
-		exit.Warn(cmd, "nothing is stored yet, so the job can still start. The pause is waiting for the lock; conch why %s shows the cause", words.ForShell(o.lock))
+		exit.Warn(cmd, "nothing is stored yet, so the job can still start. The pause is waiting for the lock; conch why %s shows the cause", words.LockForShell(o.lock))
 		<-done
 	}
 	return paused, err
@@ -106,8 +106,8 @@ func (o *pauseOptions) store(ctx context.Context, cmd *cobra.Command, c *client.
 
 // awaitRun waits until the run that was in progress when the pause was stored has ended.
 func (o *pauseOptions) awaitRun(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
-	cmd.PrintErrf("The pause of %s is stored, so no further run begins. Waiting for the current run to end.\n"+
-		"To end it now: conch unlock %s --force --reason TEXT\n", o.lock, words.ForShell(o.lock))
+	cmd.PrintErrf("The pause of %s is stored, so no further run begins. Waiting for the current run or reservation to end.\n"+
+		"To end it now: conch unlock %s --force --reason TEXT\n", o.lock, words.LockForShell(o.lock))
 	_, err := c.PauseJob(ctx, o.lock, 0, o.length, o.request)
 	switch {
 	case err == nil:
@@ -115,7 +115,7 @@ func (o *pauseOptions) awaitRun(ctx context.Context, cmd *cobra.Command, c *clie
 	case cmd.Context().Err() != nil:
 		return exit.Interrupted(cmd.Context(), errors.New("interrupted; the pause stands"))
 	case errors.Is(err, conch.ErrNotAcquired) || ctx.Err() != nil:
-		return exit.With(exit.NotAcquired, fmt.Errorf("the pause of %s stands, but its run has not ended within %s", o.lock, o.wait))
+		return exit.With(exit.NotAcquired, fmt.Errorf("the pause of %s stands, but its run or reservation has not ended within %s", o.lock, o.wait))
 	}
 	exit.Warn(cmd, "the pause of %s stands, but the wait for its run has failed", o.lock)
 	return err
@@ -128,7 +128,8 @@ func resumeCommand() *cobra.Command {
 		Use:   "resume NAME",
 		Short: "End the pause of a job",
 		Long: "End the pause of a job, so that its next start runs. Conch does not make up for the starts\n" +
-			"that were skipped; to run the job now, use conch lock --rerun.\n\n" + editHelp +
+			"that were skipped; to run the job now, use conch lock --rerun. A long lease or a detached\n" +
+			"lock does not delay the command, except while a step runs.\n\n" + editHelp +
 			"It is 1 if the job is not paused.",
 		Example: "  conch jobs resume export",
 		Args:    cobra.MatchAll(exit.Args("a job"), o.check),

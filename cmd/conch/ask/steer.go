@@ -152,7 +152,7 @@ func (o *steerOptions) endedReservation(h view.Holder) string {
 	}
 	return fmt.Sprintf("%s: ending %s. The lock is free when the owner releases it, or in %s.\n"+
 		"If the owner's work has stopped: conch unlock --force %s --now --token %d --reason %s",
-		o.lock, whose, age.Format(time.Until(r.Until)), words.ForShell(o.lock), r.Token, words.ForShell(o.request.Reason))
+		o.lock, whose, age.Format(time.Until(r.Until)), words.LockForShell(o.lock), r.Token, words.ForShell(o.request.Reason))
 }
 
 // steered gives a refusal of the peer's its exit code: a peer was there.

@@ -129,7 +129,7 @@ func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
 		from.Close()
 	} else if left := time.Until(hold.Deadline()); left > longStopTime && o.reserve.lease != 0 {
 		o.say(fmt.Sprintf("standard input is still open, so lock %q stays reserved for %s; when the work has stopped: conch unlock --force %s --now --token %d --reason TEXT",
-			name, age.Format(left), words.ForShell(name), hold.Token()))
+			name, age.Format(left), words.LockForShell(name), hold.Token()))
 	}
 	return ended
 }

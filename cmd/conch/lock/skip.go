@@ -40,7 +40,7 @@ func (o *onceFlags) skipEvent(lock string, err error) (show.Event, bool) {
 	kind, advice := "done", ""
 	switch {
 	case errors.Is(skip, conch.ErrPaused):
-		kind, advice = "paused", ". Nothing was run. To resume the job: conch jobs resume "+words.ForShell(lock)
+		kind, advice = "paused", ". Nothing was run. To resume the job: conch jobs resume "+words.LockForShell(lock)
 	case errors.Is(skip, conch.ErrNoAttempts):
 		kind, advice = "exhausted", ". Nothing was run. To make one more attempt, add --rerun"
 	case o.rerun:

@@ -185,7 +185,7 @@ func TestPauseOfAHeldLock(t *testing.T) {
 	followAt(t, addr,
 		step{"jobs pause x --wait 3s --by alice", exit.NotAcquired, "", "the pause of x stands"},
 		step{"jobs", exit.OK, "paused by alice, running", ""},
-		step{"jobs pause x --no-wait", exit.OK, "x is paused, but its current run goes on", ""},
+		step{"jobs pause x --no-wait", exit.OK, "x is paused, but its current run or reservation goes on", ""},
 		step{"jobs pause y --wait 4s", exit.NotAcquired, "", "nothing is stored yet"},
 	)
 }

@@ -177,11 +177,7 @@ func whyReserved(out io.Writer, v *view.View, l *view.Lock) {
 	if l.Blocked != "" {
 		fmt.Fprintln(out, l.Blocked)
 	}
-	command := "conch unlock --force %s --now --reason TEXT"
-	if strings.HasPrefix(l.Name, "-") {
-		command = "conch unlock --force --now --reason TEXT -- %s"
-	}
-	fmt.Fprintf(out, "If its work has stopped: "+command+"\n", words.ForShell(l.Name))
+	fmt.Fprintf(out, "If its work has stopped: conch unlock --force %s --now --reason TEXT\n", words.LockForShell(l.Name))
 }
 
 // whyShared writes who shares a lock.

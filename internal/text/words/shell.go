@@ -21,3 +21,12 @@ func ForShell(words ...string) string {
 	}
 	return strings.Join(quoted, " ")
 }
+
+// LockForShell is ForShell for the name of a lock. A name that looks like a flag gets a leading space,
+// which names the same lock. The usual "--" would not work for conch lock, where it starts the command.
+func LockForShell(name string) string {
+	if strings.HasPrefix(name, "-") {
+		name = " " + name
+	}
+	return ForShell(name)
+}

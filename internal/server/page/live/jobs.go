@@ -81,9 +81,10 @@ func historyOf(s Source, job string) question {
 
 // stop says how to stop a job, which may do harm without being in trouble itself.
 func stop(j *view.Job) view.Action {
-	command := words.ForShell("conch", "jobs", "pause", j.Name)
+	name := words.LockForShell(j.Name)
+	command := "conch jobs pause " + name
 	if j.Running != nil {
-		command += " --no-wait && " + words.ForShell("conch", "unlock", j.Name, "--force", "--reason", "it is paused")
+		command += " --no-wait && conch unlock " + name + " --force --reason 'it is paused'"
 	}
 	return view.Action{To: "To stop the job everywhere", Command: command}
 }
