@@ -4,10 +4,12 @@ import "time"
 
 // Jobs lists the jobs of a cluster.
 type Jobs struct {
-	Peer   string    `json:"peer"`   // the peer that asked the others
-	At     time.Time `json:"at"`     // by the voters' wall clocks
-	Jobs   []Job     `json:"jobs"`   // sorted by name
-	Silent []Silent  `json:"silent"` // voters that have not answered, sorted by name
+	Peer string    `json:"peer"` // the peer that asked the others
+	At   time.Time `json:"at"`   // by the voters' wall clocks
+	Jobs []Job     `json:"jobs"` // sorted by name
+	// Silent lists the voters that have not answered, sorted by name. It omits a voter that is still
+	// connected but slow, if the answers of the others were enough.
+	Silent []Silent `json:"silent"`
 	// Incomplete says why jobs or their latest runs may be missing. It is empty if none are,
 	// which can be so although some voters are silent.
 	Incomplete string `json:"incomplete,omitempty"`
