@@ -50,7 +50,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"timers run as quickly as the clock", "SlowTimers", "runner.loop", "r.spec.Timer(time.Until(wake))", "time.Until(wake)"},
 	{"a stopped command keeps the others out", "StoppedWithoutJobControl", "runner.halt", "		r.limit = r.hold.Deadline()\n", ""},
 	{"a stopped command cannot be ended", "TerminateStopped", "runner.handle", "			r.send(unix.SIGCONT) // what is stopped could not end, as shells know\n", ""},
-	{"what was there before is the command's", "Strangers", "adopt", "			t.strangers[p.pid] = true\n", ""},
+	{"what was there before is the command's", "Strangers", "adopt", "t.strangers[p.pid] = p.identity()", "_ = p"},
 	{"nobody waits for what is left behind", "LeftBehind", "runner.loop", "r.exited && r.empty(none)", "r.exited && (none || true)"},
 	{"what was told to end is left behind", "Termination", "runner.leaves", "r.exited && !r.told &&", "r.exited &&"},
 	{"what has lost the hold is left behind", "Daemons", "runner.leaves", " && !r.result.Lost", ""},

@@ -324,6 +324,38 @@ func TestStrangers(t *testing.T) {
 	})
 }
 
+func TestOrphanOfAStranger(t *testing.T) {
+	t.Parallel()
+	// The command kills the stranger, and waits until the runner has adopted the stranger's child.
+	const start = `mkfifo "$0"; (sleep 1000 & echo $! >"$0"; wait) >/dev/null & read orphan <"$0"; echo $orphan; exec "$@" $! $orphan`
+	const command = `kill $0; while grep -q "^PPid:.$0$" /proc/$1/status; do :; done; echo ready; exec sleep 1000`
+	r := startFrom(t, exec.Command("sh", "-c", start, t.TempDir()+"/fifo", executablePath(t), "sh", "-c", command), []string{"COMMAND_ROLE=run", "COMMAND_TTL=1500ms"})
+	orphan := r.pid()
+	defer func() { _ = unix.Kill(orphan, unix.SIGKILL) }()
+	r.expect(1, "ready")
+	r.order("stay")
+	if r.wait(); !spared(t, orphan) {
+		t.Error("the orphan is dead")
+	}
+}
+
+// Work that keeps changing its process slips through every survey.
+func TestForkingWorkBesideAStranger(t *testing.T) {
+	t.Parallel()
+	if !canAdopt() {
+		t.Skip("this system has no subreapers")
+	}
+	const hop = `hop() { if [ $1 -gt 0 ]; then hop $(($1 - 1)) & else : >"$0"; fi; }; hop 400 >/dev/null 2>&1 3>&- 4>&- 5>&-`
+	done := t.TempDir() + "/done"
+	r := startFrom(t, exec.Command("sh", "-c", `sleep 1000 >/dev/null & echo $!; exec "$@"`, "sh", executablePath(t), "sh", "-c", hop, done), []string{"COMMAND_ROLE=run"})
+	stranger := r.pid()
+	defer func() { _ = unix.Kill(stranger, unix.SIGKILL) }()
+	r.wait()
+	if _, err := os.Stat(done); err != nil {
+		t.Errorf("the run has ended before its work: %v", err)
+	}
+}
+
 // TestNotStarted: what is over before it began is not started.
 func TestNotStarted(t *testing.T) {
 	c, err := Spec{Args: []string{"touch", t.TempDir() + "/started"}}.Resolve()

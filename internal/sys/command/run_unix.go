@@ -406,7 +406,7 @@ func (r *runner) empty(none bool) bool {
 			return false
 		}
 	}
-	return true
+	return len(r.tree.orphans()) == 0 // A process that slips through both surveys leaves a child or a zombie here.
 }
 
 // send sends a signal to the command's whole group, as far as the command has started it.

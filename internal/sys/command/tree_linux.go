@@ -28,10 +28,10 @@ func (p process) program() string {
 // missing but who joined the group from elsewhere; that one gets its signals.
 type tree struct {
 	group     int
-	adopts    bool         // orphans become ours
-	before    bool         // they did before
-	strangers map[int]bool // children that we had before: a shell may start something and then become us
-	keeper    *keeper      // a child of ours, too
+	adopts    bool             // orphans become ours
+	before    bool             // they did before
+	strangers map[int]identity // descendants that we had before: a shell may start something and then become us
+	keeper    *keeper          // a child of ours, too
 }
 
 // attributes has the system kill the command when the thread that has started it
@@ -56,17 +56,15 @@ func subreaper() (is, supported bool) {
 
 // adopt opens a tree before the command is started.
 func adopt() *tree {
-	t := &tree{strangers: make(map[int]bool)}
+	t := &tree{strangers: make(map[int]identity)}
 	t.before, _ = subreaper()
 	t.adopts = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil
 	if err := unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil); err == unix.ECHILD {
 		return t // the usual case, and quick
 	}
 	self := os.Getpid()
-	for _, p := range processes() {
-		if p.parent == self && !p.dead {
-			t.strangers[p.pid] = true
-		}
+	for _, p := range living(family(processes(), func(p process) bool { return p.parent == self })) {
+		t.strangers[p.pid] = p.identity()
 	}
 	return t
 }
@@ -92,7 +90,7 @@ func (t *tree) survey() []process {
 	self := os.Getpid()
 	return living(family(processes(), func(p process) bool {
 		if p.parent == self {
-			return !t.strangers[p.pid] && p.pid != t.keeper.pid
+			return !t.outside(p.pid)
 		}
 		return !t.adopts && t.keeper.job.has(p)
 	}))
@@ -143,7 +141,14 @@ func (t *tree) hasAdopted() bool {
 }
 
 // outside reports whether a child of ours is no part of the job.
-func (t *tree) outside(pid int) bool { return t.strangers[pid] || pid == t.keeper.pid }
+func (t *tree) outside(pid int) bool {
+	stranger, listed := t.strangers[pid]
+	if listed { // Its own parent may have reaped it, and freed the number.
+		p, _ := readStat("/proc/"+strconv.Itoa(pid)+"/stat", make([]byte, statSize))
+		listed = p.identity() == stranger
+	}
+	return listed || pid == t.keeper.pid
+}
 
 // childrenOf returns the children of the process with the given directory in /proc.
 func childrenOf(dir string) (found []int) {

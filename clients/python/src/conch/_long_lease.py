@@ -11,7 +11,7 @@ from typing import TypeVar
 from ._acquiring import allow_reservations
 from ._client import Client
 from ._clock import backoff, now
-from ._errors import ConchError, NotReserved, TooMany, refusal
+from ._errors import ConchError, NotReserved, refusal
 from ._grant import TO_BEGIN, TO_VISIT, Held
 from ._jobs import Run
 from ._lease import Lease, end_after
@@ -61,17 +61,9 @@ async def take(
 
 async def _remove(owner: Owner, limit: float) -> bool:
     """Try to remove a reservation, and report whether it was gone before."""
-
-    async def remove() -> bool:
-        pauses = backoff(2.0)
-        while True:
-            with contextlib.suppress(TooMany):
-                return await owner.remove(math.inf)
-            await asyncio.sleep(next(pauses))
-
     gone = False
     with contextlib.suppress(ConchError):
-        gone = not await within(limit, remove())
+        gone = not await within(limit, owner.remove(math.inf))
     if not owner.client.closing:  # Otherwise close_client tries again.
         owner.client.leases.pop(owner.key, None)
     return gone
