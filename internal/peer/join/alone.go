@@ -52,11 +52,11 @@ func (m *mover) startAlone(ctx context.Context, own algo.Member) error {
 // isSetElsewhere reports whether the settings have another host than before, and the machine cannot show
 // that it has the recorded one. A template gives each copy its own host name or IP address.
 func (m *mover) isSetElsewhere(own algo.Member) bool {
-	if !m.given {
-		return m.listenSetting() != m.keys.Listen && own.Addr == m.keys.Had && m.lacks(own.Addr)
+	if m.listenSetting() != m.keys.Listen && own.Addr == m.keys.Had && m.lacks(own.Addr) {
+		return true
 	}
 	recorded := hostOf(own.Addr)
-	return !strings.EqualFold(hostOf(m.addr), recorded) && (!isIP(recorded) || m.AdvertiseDetected && m.lacks(own.Addr))
+	return m.given && !strings.EqualFold(hostOf(m.addr), recorded) && (!isIP(recorded) || m.AdvertiseDetected && m.lacks(own.Addr))
 }
 
 // namesIP reports whether the operator has written an IP address into Advertise. Any other value also

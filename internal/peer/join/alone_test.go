@@ -146,6 +146,10 @@ func TestTemplatesConfirmNothing(t *testing.T) {
 	for name, c := range map[string]struct{ original, twin conch.Config }{
 		"a host name": {conch.Config{Advertise: "a.example", Listen: ":7400"}, conch.Config{Advertise: "copy.example", Listen: ":7400"}},
 		"listen":      {conch.Config{Advertise: oldAddr, Listen: oldAddr}, conch.Config{Listen: newAddr}},
+
+		"listen and a host name":     {conch.Config{Advertise: oldAddr, Listen: oldAddr}, conch.Config{Advertise: "copy.example", Listen: newAddr}},
+		"listen and the old address": {conch.Config{Advertise: oldAddr, Listen: oldAddr}, conch.Config{Advertise: oldAddr, Listen: newAddr}},
+		"listen and a wildcard":      {conch.Config{Advertise: oldAddr, Listen: oldAddr}, conch.Config{Advertise: "0.0.0.0:7400", Listen: newAddr}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
@@ -155,7 +159,7 @@ func TestTemplatesConfirmNothing(t *testing.T) {
 				must(0, w.tryOn("a", c.original))
 				w.Copy("a", "copy")
 				w.MoveTo("copy", newAddr)
-				wantWaiting(t, w.tryOn("copy", c.twin), "--advertise")
+				wantWaiting(t, w.tryOn("copy", c.twin), "confirm the new address")
 				c.twin.Advertise = newAddr
 				must(0, w.tryOn("copy", c.twin))
 			})

@@ -24,8 +24,11 @@ type knownCopy struct {
 // isCopy reports whether the machine with a member's key and address was seen to be a copy.
 func (k keys) isCopy(m algo.Member) bool { return slices.Contains(k.Copies, knownCopy{m.Key, m.Addr}) }
 
-// askSome checks the new calls, and returns the replies of some members and callers. While a copy is
-// known, it leaves out all callers. Copies come in groups, and those whose originals are down look like moves.
+// trustsCallers reports whether callers may tell the member of versions and confirmed addresses. None may
+// while a copy is known, because copies come in groups, and those whose originals are down look like moves.
+func (m *Member) trustsCallers() bool { return len(m.ownKeys().Copies) == 0 }
+
+// askSome checks the new calls, and returns the replies of some members, and of callers if they are trusted.
 func (m *Member) askSome(c algo.Configuration, members, callers []algo.Member) []reply {
 	calls := slices.DeleteFunc(m.places.takeUnchecked(c), func(r relocation) bool { return m.ownKeys().isCopy(r.member()) })
 	originals := make([]algo.Member, len(calls))
@@ -39,7 +42,7 @@ func (m *Member) askSome(c algo.Configuration, members, callers []algo.Member) [
 		}
 	}
 	replies := all[len(calls):]
-	if len(m.ownKeys().Copies) > 0 {
+	if !m.trustsCallers() {
 		replies = replies[len(callers):]
 	}
 	return slices.DeleteFunc(replies, func(r reply) bool { return r.Version == 0 })

@@ -126,9 +126,13 @@ func TestNoCallerConfirmsAKnownCopy(t *testing.T) {
 		w.wall(true, "c", "a")
 		w.wall(false, "c", "b2")
 		w.pass(30 * time.Second)
-		must(0, w.vouch("b2", "a", w.Addr("a2")))
-		if w.pass(time.Minute); w.config("c").Version != w.config("a").Version {
-			t.Errorf("c follows the copy of a at %s", w.entry("c", "a").Addr)
+		for _, name := range []string{"b", "a"} {
+			if err := w.vouch("b2", name, w.Addr(name+"2")); (err == nil) != (name == "a") { // The copies are a majority only together.
+				t.Errorf("the confirmation of %s returns %v", name, err)
+			}
+			if w.pass(time.Minute); w.config("c").Version != w.config("a").Version {
+				t.Fatalf("c follows the copy of %s at %s", name, w.entry("c", name).Addr)
+			}
 		}
 	})
 }

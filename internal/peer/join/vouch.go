@@ -140,8 +140,7 @@ func (m *Member) hear(caller algo.Member, q request) {
 			m.wake()
 		}
 	}
-	toCopy := func(r relocation) bool { return m.ownKeys().isCopy(r.member()) }
-	if toCopy(call) || slices.ContainsFunc(q.Vouched, toCopy) {
+	if !m.trustsCallers() {
 		return
 	}
 	for _, r := range q.Vouched {

@@ -67,7 +67,8 @@ func (c *Cluster) vouch(ctx context.Context, change Change, by audit.Author, pro
 	step.State = view.StepWaiting
 	progress(step)
 	if err := c.awaitMajority(ctx); errors.Is(err, errLate) {
-		return view.Voters{}, refuse("the members within reach now dial %s at %s, but %s. Start the other voters or, if they have moved, repeat the command for them",
+		return view.Voters{}, refuse("the members within reach now dial %s at %s, but %s. Start the other voters or, if they have moved, repeat the command for them. "+
+			"A member that has seen a copy needs the command on its own machine",
 			name, change.Addr, c.Survey().shortage())
 	} else if err != nil {
 		return view.Voters{}, err
