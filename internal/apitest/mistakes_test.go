@@ -45,8 +45,8 @@ func TestMistakes(t *testing.T) {
 var recordMistakes = []struct{ what, tests, in, old, new string }{
 	{"a job that has just run is pruned", "PruneJudgesAgain", "../peer/records/Cluster.prune", "case !p.selects(m):", "case false:"},
 	{"a pause waits behind the starts", "PauseOvertakes", "../peer/records/Cluster.throughHolder", `h.Share == ""`, "false"},
-	{"a pause does not wait for the run", "PauseOvertakes", "../peer/records/Cluster.pause", "r.Held && e.NoWait", "r.Held"},
-	{"a pause that has failed counts as stored", "StorePause", "../peer/records/Cluster.pause", "err == nil || !first.Held", "err == nil"},
+	{"a pause does not wait for the run", "PauseOvertakes", "../peer/records/Cluster.pauseOrResume", "r.Held && e.NoWait", "r.Held"},
+	{"a pause that has failed counts as stored", "StorePause", "../peer/records/Cluster.pauseOrResume", "err == nil || !first.Held", "err == nil"},
 	{"a run that nobody sees is running", "JobThatDies", "../peer/records/listing.running", "hidden || seen.Holder != nil && seen.Holder.Silent", "false"},
 	{"a paused job is pruned", "PruneJobs", "../jobs/memo/Memo.Idle", "m.pause(now) != nil ||", ""},
 	{"a backup need not be complete", "JobsAreListed", "../peer/records/scan.advance", "!s.Node.Covers(pages)", "false"},

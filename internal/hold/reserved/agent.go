@@ -169,5 +169,11 @@ func (a *Agent) Close(cause error) {
 	a.mu.Lock()
 	a.close(cause)
 	a.mu.Unlock()
-	a.holds.Wait()
+	// The wait is bounded, because the caller may be a callback of one of the holds.
+	waiting, done := context.WithTimeout(context.Background(), 2*closeTime)
+	go func() {
+		defer done()
+		a.holds.Wait()
+	}()
+	<-waiting.Done()
 }

@@ -199,3 +199,13 @@ func TestCloseWaitsForALockUnderWay(t *testing.T) {
 		}
 	})
 }
+
+func TestCallbackMayClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, closing := newAgent(t, func(reservation.Change) error { return nil }), terms
+		closing.Check = func(context.Context, locker.Hold) error { a.Close(fault.ErrClosed); return nil }
+		if _, err := a.Lock(t.Context(), "x", locker.Request{}, closing); !errors.Is(err, fault.ErrClosed) {
+			t.Errorf("Lock returns %v", err)
+		}
+	})
+}

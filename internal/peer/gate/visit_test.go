@@ -137,8 +137,10 @@ func TestResumeDoesNotWaitForAReservation(t *testing.T) {
 		h := c.lock(c.at("d"), conch.WithLease(time.Hour))
 		_, err := c.Peer("a").StorePause(c.soon(), "x", conch.Pausing{}, operator)
 		c.want(err, nil)
+		c.Cut("b")
+		time.AfterFunc(ttl, func() { c.Heal() })
 		for _, want := range []bool{true, false} {
-			if paused, err := c.Client("b").ResumeJob(c.soon(), "x", 0, operator); paused != want || err != nil {
+			if paused, err := c.Peer("b").ResumeJob(c.within(time.Minute), "x", 0, operator); paused != want || err != nil {
 				c.t.Errorf("ResumeJob returns %t, %v; want %t", paused, err, want)
 			}
 		}

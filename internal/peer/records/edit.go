@@ -82,12 +82,8 @@ func (c *Cluster) Edit(ctx context.Context, e Edit, by audit.Author) (r Result, 
 		return r, err
 	case e.Kind == ReadNote:
 		return c.readNote(ctx, e.Lock)
-	case e.Kind == Pause:
-		return c.pause(ctx, e, by)
-	case e.Kind == Resume && c.Node.Reserves():
-		if r, done := c.resumeReserved(ctx, e); done {
-			return r, nil
-		}
+	case e.Kind == Pause || e.Kind == Resume:
+		return c.pauseOrResume(ctx, e, by)
 	}
 	h, err := c.acquire(ctx, e.Lock, e.String(), by)
 	if err != nil {

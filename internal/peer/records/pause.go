@@ -2,7 +2,6 @@ package records
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -11,12 +10,15 @@ import (
 	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
-// pause stores a pause that names no hold. Other starts of the job may be ahead of it in the lock's
+// pauseOrResume stores a pause that names no hold. Other starts of the job may be ahead of it in the lock's
 // queue, so while it waits there, it is also stored through the holder.
 //
 // When its turn comes, it is stored again. So it replaces the edits that were ahead of it, and its
 // length counts from the return of the call.
-func (c *Cluster) pause(ctx context.Context, e Edit, by audit.Author) (Result, error) {
+//
+// A resume goes only through a reservation, which may last for weeks, and then does not wait for its turn.
+func (c *Cluster) pauseOrResume(ctx context.Context, e Edit, by audit.Author) (Result, error) {
+	e.NoWait = e.NoWait || e.Kind == Resume
 	waiting, stop := context.WithCancel(ctx)
 	early := make(chan Result)
 	go func() {
@@ -32,6 +34,7 @@ func (c *Cluster) pause(ctx context.Context, e Edit, by audit.Author) (Result, e
 	var r Result
 	if err == nil {
 		r, err = e.within(ctx, h)
+		r.Found = r.Found || first.Found
 		_ = h.Release() // A change that was confirmed stays, even if the hold is lost by now.
 	}
 	switch {
@@ -49,7 +52,7 @@ func (c *Cluster) pause(ctx context.Context, e Edit, by audit.Author) (Result, e
 func (c *Cluster) throughHolder(ctx context.Context, e Edit) Result {
 	for retry := (backoff.Backoff{Min: lookPause, Max: time.Second}); retry.Wait(ctx); { // A free lock is acquired before the first try.
 		v, _ := c.Look(ctx, e.Lock) // After an error, the view has no holder.
-		if h := v.Lock(e.Lock).Holder; h != nil && h.Share == "" {
+		if h := v.Lock(e.Lock).Holder; h != nil && h.Share == "" && (e.Kind == Pause || h.IsReservation()) {
 			e.Token = algo.Token(h.Token)
 			if r, err := c.atHolder(ctx, e); err == nil {
 				return Result{Found: r.Found, Held: true}
@@ -57,21 +60,4 @@ func (c *Cluster) throughHolder(ctx context.Context, e Edit) Result {
 		}
 	}
 	return Result{}
-}
-
-// resumeReserved ends a pause in a visit if the lock is reserved, and reports whether it has. A
-// reservation can last for weeks, and its owner's steps would stay paused for that long. The visit
-// waits for a running step.
-func (c *Cluster) resumeReserved(ctx context.Context, e Edit) (_ Result, done bool) {
-	for ctx.Err() == nil {
-		reserved, _ := c.Reservation(ctx, e.Lock) // The caller takes the lock after an error, and reports the trouble.
-		if reserved == nil {
-			break
-		}
-		e.Token = reserved.Token
-		if r, err := c.editReserved(ctx, e); !errors.Is(err, ErrLookAgain) {
-			return r, err == nil
-		}
-	}
-	return Result{}, false
 }

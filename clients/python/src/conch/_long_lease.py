@@ -63,7 +63,7 @@ async def _remove(owner: Owner, limit: float) -> bool:
     """Try to remove a reservation, and report whether it was gone before."""
     gone = False
     with contextlib.suppress(ConchError):
-        gone = not await within(limit, owner.remove(math.inf))
+        gone = not await within(limit, owner.remove(math.inf, patient=True))
     if not owner.client.closing:  # Otherwise close_client tries again.
         owner.client.leases.pop(owner.key, None)
     return gone

@@ -15,7 +15,7 @@ from ._arguments import Duration
 from ._calls import ask
 from ._client import OPEN_TIME, Client
 from ._clock import backoff, format_duration, now
-from ._errors import ConchError, LeaseLength, Lost, NotAcquired, NotReserved
+from ._errors import ConchError, LeaseLength, Lost, NotAcquired, NotReserved, TooMany
 from ._grant import TO_BEGIN, TO_STEP, TO_VISIT
 from ._label import label_or_default
 from ._link import Message
@@ -120,18 +120,27 @@ class Owner:
         await visit.memo.reserve(self._change(action, length), call_time(end))
         return sent
 
-    async def remove(self, end: float) -> bool:
-        """Remove the reservation in a visit (L7), and report whether the owner had it."""
-        had = False
+    async def remove(self, end: float, patient: bool = False) -> bool:
+        """Remove the reservation in a visit (L7), and report whether the owner had it.
+
+        A patient caller tries again while a peer or the disks are full, until it is cancelled.
+        """
+        had, pauses = False, backoff(2.0)
 
         async def remove(visit: Tenure) -> None:
             nonlocal had
             had = True
             await self.write(visit, REMOVE, 0, end)
 
-        with contextlib.suppress(NotReserved):
-            await self.visit(TO_VISIT, end, remove)
-        return had
+        while True:
+            try:
+                with contextlib.suppress(NotReserved):
+                    await self.visit(TO_VISIT, end, remove)
+                return had
+            except ConchError as error:
+                if not patient or error.code != TooMany.code:
+                    raise
+            await asyncio.sleep(next(pauses))
 
     async def acquire(self, length: float, end: float, inside_job: bool) -> None:
         """Wait for the lock and reserve it (L2). inside_job says that the caller holds the lock."""
