@@ -74,6 +74,19 @@ def _settings(
     return Settings(addrs, credentials, ttl, label, alone, eager, learns, follows)
 
 
+class _LazySettings:
+    """Finds the settings once. Its repr hides the arguments, which may include a credential."""
+
+    def __init__(self, find: Callable[[], Settings]):
+        self._source: Callable[[], Settings] | Settings = find
+
+    def __call__(self) -> Settings:
+        found = self._source
+        if not isinstance(found, Settings):
+            found = self._source = found()
+        return found
+
+
 class _RunningJobs(weakref.WeakValueDictionary[str, Holding]):
     """The holds of a client's jobs, by lock. Unlike its base, it lets pickle copy a new client."""
 
@@ -106,10 +119,11 @@ class BaseConch:
                 if name in os.environ:
                     _arguments.warn(f"${name} is empty, so it is not used; set it, or unset it")
         seconds = None if ttl is None else _arguments.seconds("ttl", ttl)
-        self._find = functools.partial(
-            _settings, addr, tls, credential, seconds, label, alone, eager
+        self._settings = _LazySettings(
+            functools.partial(_settings, addr, tls, credential, seconds, label, alone, eager)
         )
-        self._found = None if lazy else self._find()
+        if not lazy:
+            self._settings()
         # Without ttl, a session lasts longer than this if the TTL of the peers is long.
         self.ttl = DEFAULT_TTL if seconds is None else seconds
         self.label = label
@@ -122,10 +136,6 @@ class BaseConch:
         # At exit, other threads or child processes may still work, so the leases must run out.
         finalizer = weakref.finalize(self, _close_later, self._clients)
         finalizer.atexit = False  # type: ignore[misc, unused-ignore]
-
-    def _settings(self) -> Settings:
-        self._found = self._found or self._find()
-        return self._found
 
     @functools.cached_property
     def addr(self) -> str:
