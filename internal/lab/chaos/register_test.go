@@ -50,6 +50,59 @@ func isRegister(history []noteOp, atMost time.Duration) porcupine.CheckResult {
 	return porcupine.CheckOperationsTimeout(register, operations, atMost)
 }
 
+// heldOp is a noteOp of a lock that may have sharers.
+type heldOp struct {
+	noteOp
+	token  uint64
+	shared bool
+}
+
+// backdateSharers prepares a history for isRegister. A sharer reads the note once, and keeps the result
+// (rule 39). A write that has failed may turn up afterwards, in the read of a later sharer. The reads of
+// earlier sharers may then count as having come before that read. No other operation changes.
+func backdateSharers(history []heldOp) (ops []noteOp) {
+	failed := make(map[string]bool)
+	for _, o := range history {
+		failed[o.note] = failed[o.note] || o.ret == forever
+	}
+	found := slices.DeleteFunc(slices.Clone(history), func(o heldOp) bool { return !o.shared || !failed[o.note] })
+	for _, o := range history {
+		for _, later := range found {
+			if o.shared && o.token < later.token {
+				o.call = min(o.call, later.call)
+			}
+		}
+		ops = append(ops, o.noteOp)
+	}
+	return ops
+}
+
+// A sharer with the token 5 reads a note, and then another hold reads the one before.
+func TestRegisterWithSharers(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		written int64
+		token   uint64
+		shared  bool
+		want    porcupine.CheckResult
+	}{
+		{"an earlier sharer misses a failed write", forever, 4, true, porcupine.Ok},
+		{"an earlier sharer misses a confirmed write", 2, 4, true, porcupine.Illegal},
+		{"the same sharer goes back", forever, 5, true, porcupine.Illegal},
+		{"a later sharer goes back", forever, 6, true, porcupine.Illegal},
+		{"a writer goes back", forever, 4, false, porcupine.Illegal},
+	} {
+		history := []heldOp{
+			{noteOp{0, true, "a", 1, c.written}, 1, false},
+			{noteOp{1, false, "a", 3, 4}, 5, true},
+			{noteOp{2, false, "", 5, 6}, c.token, c.shared},
+		}
+		if got := isRegister(backdateSharers(history), time.Minute); got != c.want {
+			t.Errorf("%s: %s", c.name, got)
+		}
+	}
+}
+
 // Histories that no register may show are refused, and those that one may are not.
 func TestRegister(t *testing.T) {
 	for _, c := range []struct {

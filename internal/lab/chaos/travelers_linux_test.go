@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ type travelers struct {
 	began time.Time
 	mu    sync.Mutex
 	trips map[string][]trip   // by lock
-	noted map[string][]noteOp // by lock
+	noted map[string][]heldOp // by lock
 }
 
 // trip is a time in which a traveler believed in its hold. A downgrade begins a new one.
@@ -39,7 +40,7 @@ func serviceSocket(dir, peer string) string { return filepath.Join(dir, peer+".s
 // travel starts one lock for each peer, and three travelers for each lock. The function that it
 // returns waits for their end.
 func (a *arena) travel() (stop func()) {
-	a.travelers = &travelers{began: time.Now(), trips: make(map[string][]trip), noted: make(map[string][]noteOp)}
+	a.travelers = &travelers{began: time.Now(), trips: make(map[string][]trip), noted: make(map[string][]heldOp)}
 	ctx, cancel := context.WithCancel(a.t.Context())
 	var all sync.WaitGroup
 	for n := range 3 * len(a.peers) {
@@ -85,7 +86,7 @@ func (v *travelers) hold(ctx context.Context, m *conch.RWMutex, who int, random 
 				break
 			}
 			t.to = now
-			v.useNote(hold, m.Name(), noteOp{peer: who, set: !shared && random.IntN(2) == 0})
+			v.useNote(hold, m.Name(), heldOp{noteOp{peer: who, set: !shared && random.IntN(2) == 0}, uint64(t.token), shared})
 		}
 		v.mu.Lock()
 		v.trips[m.Name()] = append(v.trips[m.Name()], t)
@@ -98,7 +99,7 @@ func (v *travelers) hold(ctx context.Context, m *conch.RWMutex, who int, random 
 }
 
 // useNote sets or reads the note, and records what it has seen.
-func (v *travelers) useNote(hold *conch.Hold, lock string, o noteOp) {
+func (v *travelers) useNote(hold *conch.Hold, lock string, o heldOp) {
 	o.call = int64(time.Since(v.began))
 	var err error
 	note := fmt.Append(nil, hold.Token(), " ", o.call)
@@ -131,8 +132,9 @@ func (a *arena) judgeTravelers() {
 				}
 			}
 		}
-		if got := isRegister(a.travelers.noted[lock], time.Minute); got != porcupine.Ok {
+		if got := isRegister(backdateSharers(a.travelers.noted[lock]), time.Minute); got != porcupine.Ok {
 			wrong.add("%s: whether the operations on its note are linearizable: %s", lock, got)
+			_ = os.WriteFile(filepath.Join(a.dir, lock+".notes"), fmt.Appendf(nil, "%+v", a.travelers.noted[lock]), 0o600)
 		}
 	}
 	wrong.end()
