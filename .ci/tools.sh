@@ -152,7 +152,8 @@ need_module_tools() {
 # need_proxies provides the proxies that a deep test puts between a program and its peer.
 need_proxies() {
 	PATH=$PATH:/usr/sbin
-	need nginx nginx-light libnginx-mod-stream
+	need nginx nginx-light
+	! has dpkg-query || need_packages libnginx-mod-stream # Another part may have installed nginx without it.
 	need haproxy
 	need_conda traefik 3.7.1
 }
