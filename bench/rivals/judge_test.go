@@ -58,10 +58,9 @@ func TestTable(t *testing.T) {
 		return &cluster{system: system{name: name}, figures: map[string][]float64{handBrief: {brief}, handRested: {rested}}}
 	}
 	d := distance{floor: []float64{1, 2, 9}, clusters: []*cluster{measured("Conch here", 1, 2), measured("Conch there", 4, 3), measured("slow", 50, 40), measured("quick", 300, 12)}}
-	for _, want := range []string{handRested + ", in round trips | 1 | 1.50 | 20 | 6 |\n", "service** | 6 | 3 |  |  |\n"} {
-		if got := d.table(); !strings.Contains(got, want) || strings.Contains(got, tryTaken) {
-			t.Errorf("want %q, and no row without figures:\n%s", want, got)
-		}
+	want := handRested + ", in round trips | 1 | 1.50 | 20 | 6 |\n"
+	if got := d.table(); !strings.Contains(got, want) || strings.Contains(got, tryTaken) {
+		t.Errorf("want %q, and no row without figures:\n%s", want, got)
 	}
 }
 

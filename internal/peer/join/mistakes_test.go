@@ -70,7 +70,7 @@ var mistakes = []struct{ what, test, in, old, new string }{
 	{"a local cluster claims no directory", "LocalRunsOnOneMachine", "../Peer.openState", "p.isLocal()", "false"},
 	{"a claim keeps no machine out", "LocalRunsOnOneMachine", "../state/checkClaim", "thisMachine().is(owner)", "true"},
 	{"a founder does not hear TLS", "InitHearsOldPeers", "vacancy.answer", "[]string{linkProtocol}", `[]string{""}`},
-	{"a silent host counts as empty", "FoundingFile", "joiner.round", "case len(reasons) > 0:", "case false:"},
+	{"a silent host counts as empty", "FoundingFile", "joiner.round", "if g.err != nil {", "if false {"},
 	{"every host founds", "OnlyTheFirstHostFounds", "joiner.round", " || answers[0]().key != j.keys.Key.fingerprint()", ""},
 	{"an old file founds", "OldFileFoundsNothing", "joiner.outdated", "age.Abs() >= foundingTime", "age < 0"},
 	{"one machine answers for two hosts", "OneMachineDoesNotAnswerForAnother", "joiner.foundFromFile", "; twice {", "; twice && false {"},

@@ -11,6 +11,7 @@ func TestMistakes(t *testing.T) {
 	autopilotMistakes(t)
 	for _, m := range []struct{ what, test, in, old, new string }{
 		{"an invitation is not spent", "Admit", "spend", "c.Invitations[i].Uses--", ""},
+		{"a plan relies on a voter that has lost its disk", "Plan", "Survey.missing", "s.state(m) == view.MemberUp", "s.Peers[m.Name].Up"},
 		{"broken links cost no tolerance", "SurvivesEveryPatternOfLinks", "Survey.reached", "linked || !known", "linked || known"},
 		{"an invitation does not expire", "Admit", "spend", "now.Unix() >= invitation.Expires", "false"},
 		{"a name is taken from another address", "Admit", "admit", "known && m.Addr != j.Addr && (m.Key == j.Key && m.Votes || m.Key != j.Key && !slices.Contains(dead, m.Key))", "false"},

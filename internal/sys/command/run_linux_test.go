@@ -325,6 +325,7 @@ func TestStrangers(t *testing.T) {
 }
 
 func TestOrphanOfAStranger(t *testing.T) {
+	system.SkipUnderQemu(t, noSubreaper)
 	t.Parallel()
 	// The command kills the stranger, and waits until the runner has adopted the stranger's child.
 	const start = `mkfifo "$0"; (sleep 1000 & echo $! >"$0"; wait) >/dev/null & read orphan <"$0"; echo $orphan; exec "$@" $! $orphan`

@@ -110,7 +110,7 @@ func TestTypedInPipeline(t *testing.T) {
 	s := startShell(t)
 	s.typed(`$run env COMMAND_ROLE="echo, too" $run | bash -c 'trap "" INT; exec cat'` + "\n")
 	s.expect("ready\r\n")
-	for range 3 {
+	for range 50 { // Two signals that arrive together count as one, which hides the second in that round.
 		s.typed("\x03")
 		s.expect("INT\r\n")
 		unix.Kill(s.group(), unix.SIGUSR1)

@@ -13,7 +13,16 @@ func TestKeeperFindsSession(t *testing.T) {
 	t.Parallel()
 	r := startRun(t, nil, "env", "-i", mark(t), "setsid", "-fw", "sh", "-c", `sleep 1.2; (sleep 1000 & echo $!); echo $$; exec sleep 1000`)
 	orphan, leader := r.pid(), r.pid()
+	// A keeper that looks while the runner is still dying finds the work without having noted it.
+	// Among the runner's children, only the keeper leads a session.
+	all := processes()
+	keeper := all[slices.IndexFunc(all, func(p process) bool { return p.parent == r.Process.Pid && p.session == p.pid })].pid
+	_ = unix.Kill(keeper, unix.SIGSTOP)
 	r.signal(unix.SIGKILL)
+	eventually(t, "the runner has no children", func() bool {
+		return !slices.ContainsFunc(processes(), func(p process) bool { return p.parent == r.Process.Pid })
+	})
+	_ = unix.Kill(keeper, unix.SIGCONT)
 	dies(t, orphan)
 	dies(t, leader)
 }
