@@ -77,27 +77,60 @@ func backdateSharers(history []heldOp) (ops []noteOp) {
 	return ops
 }
 
-// A sharer with the token 5 reads a note, and then another hold reads the one before.
-func TestRegisterWithSharers(t *testing.T) {
+// readsInOrder reports whether each sharer has seen only one note, and no hold an older note than a hold
+// with a lower token.
+func readsInOrder(history []heldOp) bool {
+	written := make(map[string]int64)
+	var reads []heldOp
+	for _, o := range history {
+		if o.set {
+			written[o.note] = o.call
+		} else {
+			reads = append(reads, o)
+		}
+	}
+	for _, a := range reads {
+		for _, b := range reads {
+			bound := a.token < b.token || a.token == b.token && a.shared && b.shared
+			if bound && written[b.note] < written[a.note] {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// isSharedRegister is isRegister for a lock that may have sharers.
+func isSharedRegister(history []heldOp, atMost time.Duration) porcupine.CheckResult {
+	if !readsInOrder(history) {
+		return porcupine.Illegal
+	}
+	return isRegister(backdateSharers(history), atMost)
+}
+
+// After a write of "a", sharers read one after the other.
+func TestSharedRegister(t *testing.T) {
+	type read struct {
+		token uint64
+		note  string
+	}
 	for _, c := range []struct {
 		name    string
 		written int64
-		token   uint64
-		shared  bool
+		reads   []read
 		want    porcupine.CheckResult
 	}{
-		{"an earlier sharer misses a failed write", forever, 4, true, porcupine.Ok},
-		{"an earlier sharer misses a confirmed write", 2, 4, true, porcupine.Illegal},
-		{"the same sharer goes back", forever, 5, true, porcupine.Illegal},
-		{"a later sharer goes back", forever, 6, true, porcupine.Illegal},
-		{"a writer goes back", forever, 4, false, porcupine.Illegal},
+		{"an earlier sharer misses a failed write", forever, []read{{5, "a"}, {4, ""}}, porcupine.Ok},
+		{"an earlier sharer misses a confirmed write", 2, []read{{5, "a"}, {4, ""}}, porcupine.Illegal},
+		{"a sharer goes back", forever, []read{{6, "a"}, {4, "a"}, {4, ""}}, porcupine.Illegal},
+		{"a sharer goes forward", forever, []read{{4, ""}, {4, "a"}}, porcupine.Illegal},
+		{"a later sharer goes back", forever, []read{{6, "a"}, {4, "a"}, {5, ""}}, porcupine.Illegal},
 	} {
-		history := []heldOp{
-			{noteOp{0, true, "a", 1, c.written}, 1, false},
-			{noteOp{1, false, "a", 3, 4}, 5, true},
-			{noteOp{2, false, "", 5, 6}, c.token, c.shared},
+		history := []heldOp{{noteOp{0, true, "a", 1, c.written}, 1, false}}
+		for i, r := range c.reads {
+			history = append(history, heldOp{noteOp{1, false, r.note, int64(3 + 2*i), int64(4 + 2*i)}, r.token, true})
 		}
-		if got := isRegister(backdateSharers(history), time.Minute); got != c.want {
+		if got := isSharedRegister(history, time.Minute); got != c.want {
 			t.Errorf("%s: %s", c.name, got)
 		}
 	}

@@ -112,3 +112,26 @@ func (c cluster) setFull(full bool, peers ...string) {
 		env.Open(c.Cluster).SetFull(peer, full)
 	}
 }
+
+// While the token is away, a later sharer may read an older note than the one that turns up afterwards
+// (rule 39 of relay).
+func TestSharerLearnsNoNoteFromALaterToken(t *testing.T) {
+	run(t, func(c cluster) {
+		writer := c.lock(c.at("c"))
+		c.setFull(true, "a", "b")
+		c.want(writer.SetNote(c.soon(), []byte("only at c")), conch.ErrNotesFull)
+		c.want(writer.Unlock(), nil)
+		pass(3 * ttl)
+		share := func(peer string) *conch.Hold { return c.lock(c.Peer(peer).RWMutex("x").RLocker()) }
+		early := share("c")
+		c.want(share("b").Unlock(), nil)
+		pass(4 * ttl)
+		c.setFull(false, "a", "b")
+		pass(ttl)
+		if note, err := share("c").Note(c.soon()); string(note) != "only at c" {
+			c.t.Fatalf("the failed write has not turned up: %q, %v", note, err)
+		}
+		_, err := early.Note(c.soon())
+		c.want(err, conch.ErrNoteUncertain)
+	})
+}

@@ -33,6 +33,7 @@ func TestMistakes(t *testing.T) {
 		{"L1 the owner of the token tells the gate nothing", ".", "Pipeline", relay + "/owner.enter", "unlessEmpty(o.memo.value)", "nil"},
 		{"L1 the owner of the token takes an unknown memo for none", ".", "BlankVoterLetsNobodyIn", relay + "/owner.enter", "o.memo.state == unknown", "false"},
 		{"L1 ADMIT tells the gate nothing", ".", "ReadersWait", relay + "/Holder.enterAdmitted", "unlessEmpty(*s.memo)", "nil"},
+		{"a sharer takes the memo of a later token", ".", "SharerLearnsNoNoteFromALaterToken", relay + "/owner.drop", "o.stays.miss()", ""},
 		{"L2 a visit makes two changes", ".", "LateReleaseFreesNothing", "../node/Hold.mayReserve", "h.claimed.change != c", "false"},
 		{"L4 a renewal within a step shortens", ".", "CallsInsideAStep", rules + "/Change.renew", "max(", "min("},
 		{"L4 a plain hold renews", ".", "FailedBeginIsNotRenewedInAPlainHold", rules + "/Change.renew", "w.Claim.Purpose == Plain", "false"},

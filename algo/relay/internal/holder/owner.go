@@ -284,6 +284,7 @@ func (o *owner) destroy(why algo.Reason) {
 
 // drop forgets the token, but not that it was here, so that it does not accept the same one again.
 func (o *owner) drop() {
+	o.stays.miss()
 	o.seen, o.keep = max(o.seen, o.number), o.site.Now.Add(o.site.TTL)
 	o.tenure, o.room.Sharers, o.memo = tenure{}, nil, register{site: o.site}
 	o.room.roll, o.candidate.first = 0, false

@@ -130,7 +130,7 @@ func (s *stay) append(e *site.Encoder) {
 		e.Numbers(int64(g))
 	}
 	e.Member(s.member)
-	e.Flags(s.memo != nil, s.reads)
+	e.Flags(s.memo != nil, s.reads, s.missed)
 	if s.memo != nil {
 		e.Memo(*s.memo)
 	}

@@ -29,6 +29,7 @@ type stay struct {
 	granted  []algo.Instant // by peer: until when that voter lets it stay
 	callers  []int          // the peers that want to know when it leaves; never changed, but replaced
 	memo     *algo.Memo     // nil until the memo is confirmed
+	missed   bool           // the token has left before that
 	reads    bool           // a Read waits
 	member   *msg.Member    // in a bundle, or nil
 }
@@ -177,17 +178,25 @@ func answerWait(at *site.Lock, from int, m msg.Wait, share algo.Share) {
 	}
 }
 
-// uninformed reports whether a stay does not know the memo yet.
+// uninformed reports whether a stay still waits for the memo.
 func (h *stays) uninformed() bool {
-	return slices.ContainsFunc(h.list, func(s stay) bool { return s.memo == nil })
+	return slices.ContainsFunc(h.list, func(s stay) bool { return s.memo == nil && !s.missed })
 }
 
 // inform gives the stays the confirmed memo. Nobody changes it as long as they last.
 func (h *stays) inform(m algo.Memo) {
 	for i := range h.list {
-		if s := &h.list[i]; s.memo == nil {
+		if s := &h.list[i]; s.memo == nil && !s.missed {
 			s.memo = new(m)
 		}
+	}
+}
+
+// miss ends the wait for the memo when the token leaves. A later token could bring a failed write that
+// sharers with higher numbers have not seen (rule 39).
+func (h *stays) miss() {
+	for i := range h.list {
+		h.list[i].missed = h.list[i].memo == nil
 	}
 }
 
@@ -207,7 +216,7 @@ func (h *stays) answer(mayLearn bool) {
 		case s.memo != nil:
 			s.reads = false
 			h.site.Emit(algo.Output{Kind: algo.Shown, Token: s.number, Memo: s.memo})
-		case !mayLearn:
+		case !mayLearn || s.missed:
 			s.reads = false
 			h.site.Emit(algo.Output{Kind: algo.Unsure, Token: s.number})
 		}
