@@ -270,3 +270,23 @@ func (r *lateRun) write(ctx context.Context, hold *conch.Hold, key string, rando
 		_ = r.force(hold) // It may be lost already.
 	}
 }
+
+// Another process writes with the hold's token while the Downgrade is on its way.
+func TestDowngradeSeesNoteByToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSlowNet(t)
+		hold := n.lock(n.client(false, firstCall("Downgrade", fate{delay: time.Second})).Mutex("x"))
+		<-time.After(2 * time.Second) // The hold gets a ticket.
+		time.AfterFunc(time.Second/2, func() {
+			if err := n.peer.SetNote(t.Context(), "x", hold.Token(), []byte("new"), conch.Request{By: "root"}); err != nil {
+				t.Error(err)
+			}
+		})
+		if err := hold.Downgrade(); err != nil {
+			t.Fatal(err)
+		}
+		if note, err := hold.Note(t.Context()); string(note) != "new" {
+			t.Errorf("the note is %q, %v", note, err)
+		}
+	})
+}

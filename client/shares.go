@@ -48,8 +48,8 @@ func (h *hold) Share() algo.Share {
 }
 
 // Downgrade implements locker.Hold. A hold that can move keeps the note that it has as a sharer.
-// It reads the note before, since it may move at any moment, and afterwards if a write may have
-// come between.
+// It reads the note afterwards, since a write may come between. It also reads the note before, for the
+// case that it moves meanwhile.
 func (h *hold) Downgrade(share algo.Share) error {
 	h.downgrading.Lock()
 	defer h.downgrading.Unlock()
@@ -67,12 +67,15 @@ func (h *hold) Downgrade(share algo.Share) error {
 		return err
 	}
 	h.c.mu.Lock()
-	if h.share, roaming = share, h.roaming; h.written == confirmed {
-		h.note = note
-	}
+	h.share, roaming = share, h.roaming
 	h.c.mu.Unlock()
 	if roaming {
 		h.readNote(h.c.ctx)
+	}
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
+	if h.note == nil && h.written == confirmed {
+		h.note = note
 	}
 	return nil
 }
