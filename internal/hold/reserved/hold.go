@@ -104,7 +104,10 @@ func (h *hold) believe(sent algo.Instant) {
 // keep renews the hold until it ends, and then waits until its reservation is gone. If the agent is closed
 // first, keep releases the hold.
 func (h *hold) keep(closed context.Context) {
-	defer context.AfterFunc(closed, func() { h.End(context.Cause(closed)) })()
+	defer context.AfterFunc(closed, func() { // The loop below may be waiting for a Warn that has called Close.
+		h.End(context.Cause(closed))
+		_ = h.Release()
+	})()
 	after := reservation.RenewAfter(h.terms.Length)
 	for backoff.Sleep(h.Context(), after) {
 		h.renewAndWarn()
@@ -113,8 +116,7 @@ func (h *hold) keep(closed context.Context) {
 	case <-h.removed:
 	case <-time.After(time.Until(h.Deadline())):
 	case <-closed.Done():
-		_ = h.Release()
-		<-h.removed // An Unlock may have been under way.
+		<-h.removed
 	}
 }
 

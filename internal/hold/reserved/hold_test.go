@@ -209,3 +209,27 @@ func TestCallbackMayClose(t *testing.T) {
 		}
 	})
 }
+
+func TestCloseFromAWarningReleases(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var removed atomic.Bool
+		a := newAgent(t, func(c reservation.Change) error {
+			if c.Action == reservation.Renew {
+				return fault.ErrNotesFull
+			}
+			removed.Store(c.Action == reservation.Remove)
+			return nil
+		})
+		closing, atClose := terms, make(chan bool)
+		closing.Warn = func(string) {
+			a.Close(fault.ErrClosed)
+			atClose <- removed.Load()
+		}
+		if _, err := a.Lock(t.Context(), "x", locker.Request{}, closing); err != nil {
+			t.Fatal(err)
+		}
+		if !<-atClose {
+			t.Error("Close has left the reservation")
+		}
+	})
+}

@@ -149,3 +149,17 @@ func TestResumeDoesNotWaitForAReservation(t *testing.T) {
 		c.tries(c.at("b"), nil, conch.Once("key"))
 	})
 }
+
+func TestResumeDoesNotWaitForAStep(t *testing.T) {
+	run(t, func(c cluster) {
+		c.want(c.at("a").Reservation("build").Acquire(c.soon(), time.Hour), nil)
+		_, err := c.Peer("a").StorePause(c.soon(), "x", conch.Pausing{}, operator)
+		c.want(err, nil)
+		step := c.lock(c.at("a"), conch.WithOwner("build"))
+		if paused, err := c.Peer("b").ResumeJob(c.within(time.Minute), "x", 0, operator); !paused || err != nil {
+			c.t.Errorf("ResumeJob returns %t, %v", paused, err)
+		}
+		c.want(step.Unlock(), nil)
+		c.tries(c.at("b"), conch.ErrTaken)
+	})
+}

@@ -16,7 +16,8 @@ import (
 // When its turn comes, it is stored again. So it replaces the edits that were ahead of it, and its
 // length counts from the return of the call.
 //
-// A resume goes only through a reservation, which may last for weeks, and then does not wait for its turn.
+// A resume goes only through a reservation or its step, and then does not wait for its turn: a reservation
+// may last for weeks.
 func (c *Cluster) pauseOrResume(ctx context.Context, e Edit, by audit.Author) (Result, error) {
 	e.NoWait = e.NoWait || e.Kind == Resume
 	waiting, stop := context.WithCancel(ctx)
@@ -52,7 +53,7 @@ func (c *Cluster) pauseOrResume(ctx context.Context, e Edit, by audit.Author) (R
 func (c *Cluster) throughHolder(ctx context.Context, e Edit) Result {
 	for retry := (backoff.Backoff{Min: lookPause, Max: time.Second}); retry.Wait(ctx); { // A free lock is acquired before the first try.
 		v, _ := c.Look(ctx, e.Lock) // After an error, the view has no holder.
-		if h := v.Lock(e.Lock).Holder; h != nil && h.Share == "" && (e.Kind == Pause || h.IsReservation()) {
+		if h := v.Lock(e.Lock).Holder; h != nil && h.Share == "" && (e.Kind == Pause || h.Reservation != nil) {
 			e.Token = algo.Token(h.Token)
 			if r, err := c.atHolder(ctx, e); err == nil {
 				return Result{Found: r.Found, Held: true}
