@@ -252,7 +252,9 @@ func rumour(t *testing.T, n Network) {
 	a, b := guest(t, n)
 	nowhere, _ := Start(t, n, opened(Config("c", 1), "a"), true)
 	a.transport.Locate("b", n.Address(nowhere.transport))
-	exchange(a, b)
+	for range 10 { // One exchange can overtake the end of a link.
+		exchange(a, b)
+	}
 	if p := a.Peer("b"); !p.Up || p.Ups != 1 {
 		t.Errorf("a rumour has broken a link: %q", p.Reasons)
 	}
