@@ -177,6 +177,19 @@ def test_a_downgrade_without_an_answer_ends_the_hold(proxy, connect, name):
     assert hold.left() == 0
 
 
+def test_a_downgrade_sees_a_note_from_elsewhere(proxy, connect, name):
+    def write_first(call):
+        fields = {key: call.fields[key] for key in ("session", "lock", "token")}
+        path = call.path.replace("Downgrade", "SetNote")
+        Call(path, {**fields, "note": "bmV3"}, call.upstream).forward()
+        return call.forward()
+
+    proxy.once("Downgrade", write_first)
+    with connect(proxy.addr, eager=True).lock(name) as hold:
+        hold.downgrade()
+        assert hold.note() == b"new"
+
+
 def test_a_peer_without_the_newer_fields(proxy, connect, other, name):
     def older(call):
         for field in {"moves", "punctual", "sequence"} & set(call.fields):

@@ -118,9 +118,11 @@ class Memo(BaseMemo):
                 if not hold.has_ended():  # A released hold may still have to move.
                     hold.end(f"the peer has not confirmed its downgrade: {error}")
                 raise hold.error() from error
-            self._shared, self._kept = True, None if self._unconfirmed else memo
+            self._shared, earlier = True, None if self._unconfirmed else memo
         if hold.roams:
-            await self.prefetch()
+            await self.prefetch()  # Somebody with the token may have written meanwhile.
+        if self._kept is None:
+            self._kept = earlier
 
     async def _send_downgrade(self, leg: Leg, left: float) -> Message:
         if leg.share is not None:
