@@ -111,7 +111,7 @@ func TestJobsAreListed(t *testing.T) {
 			runs(t, c.Peer("b"), lock, "1")
 		}
 		setNote(t, k, "bill a", "no job")
-		c.Settle() // A majority without a may have confirmed the records.
+		synctest.Wait() // A majority without a may have confirmed the records.
 		c.Cut("a")
 		c.Settle()
 		runs(t, c.Peer("b"), "audit", "2")
