@@ -54,13 +54,17 @@ func (h *hold) recall(ctx context.Context, digest *[]byte) (*conchv1.Memo, error
 		}
 		return err
 	})
+	h.c.mu.Lock()
+	defer h.c.mu.Unlock()
+	if errors.Is(err, fault.ErrNoteUncertain) && h.fallback != nil {
+		m, err, shares = h.fallback, nil, true
+	}
 	if err != nil {
 		return nil, err
 	}
 	if shares {
-		h.c.mu.Lock()
-		defer h.c.mu.Unlock()
-		h.note = proto.CloneOf(m)
+		h.note = cmp.Or(h.note, m)
+		return proto.CloneOf(h.note), nil
 	}
 	return m, nil
 }

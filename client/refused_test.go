@@ -94,18 +94,23 @@ func (w *watched) Write(b []byte) (int, error) {
 	return w.Conn.Write(b)
 }
 
+// muteAtDowngrade mutes the network for a tenth of a TTL when a client calls Downgrade.
+func (n *network) muteAtDowngrade() {
+	dial := n.on.Dial
+	n.on.Dial = func(ctx context.Context, network, path string) (net.Conn, error) {
+		conn, err := dial(ctx, network, path)
+		return &watched{conn, func(b []byte) {
+			if bytes.Contains(b, []byte("Downgrade")) {
+				n.mute(ttl / 10)
+			}
+		}}, err
+	}
+}
+
 // An Unlock that interrupts a Downgrade still frees the lock through another peer.
 func TestUnlockDuringDowngrade(t *testing.T) {
 	inNetwork(t, "crash", func(t *testing.T, n *network) {
-		dial := n.on.Dial
-		n.on.Dial = func(ctx context.Context, network, path string) (net.Conn, error) {
-			conn, err := dial(ctx, network, path)
-			return &watched{conn, func(b []byte) {
-				if bytes.Contains(b, []byte("Downgrade")) {
-					n.mute(ttl / 10)
-				}
-			}}, err
-		}
+		n.muteAtDowngrade()
 		hold := must(n.client("a,b", client.Config{Eager: true}).RWMutex("x").Lock(t.Context()))
 		rival, downgraded := n.rival(), make(chan error, 1)
 		go func() { downgraded <- hold.Downgrade() }()
@@ -133,6 +138,20 @@ func TestUnlockAfterUnheardEnd(t *testing.T) {
 		}
 		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
 			t.Errorf("Unlock: %v", err)
+		}
+	})
+}
+
+// A hold that moves during its downgrade keeps the note that it has read before.
+func TestMoveDuringDowngradeKeepsNote(t *testing.T) {
+	inNetwork(t, "crash", func(t *testing.T, n *network) {
+		n.muteAtDowngrade()
+		hold := must(n.client("a,b", client.Config{Eager: true}).RWMutex("x").Lock(t.Context()))
+		check(hold.SetNote(t.Context(), []byte("row 17")))
+		time.AfterFunc(ttl/20, func() { n.Crash("a") })
+		check(hold.Downgrade())
+		if note, err := hold.Note(t.Context()); string(note) != "row 17" {
+			t.Errorf("the note is %q, %v", note, err)
 		}
 	})
 }

@@ -67,15 +67,12 @@ func (h *hold) Downgrade(share algo.Share) error {
 		return err
 	}
 	h.c.mu.Lock()
-	h.share, roaming = share, h.roaming
+	if h.share, roaming = share, h.roaming; h.written == confirmed {
+		h.fallback = note
+	}
 	h.c.mu.Unlock()
 	if roaming {
 		h.readNote(h.c.ctx)
-	}
-	h.c.mu.Lock()
-	defer h.c.mu.Unlock()
-	if h.note == nil && h.written == confirmed {
-		h.note = note
 	}
 	return nil
 }

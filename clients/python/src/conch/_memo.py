@@ -56,16 +56,22 @@ class Memo(BaseMemo):
         self._turn = asyncio.Lock()  # Only one change is under way.
         self._unconfirmed = False  # A change has failed, but may still take effect.
         self._kept: Message | None = None  # A sharer cannot read the memo after a move.
+        self._fallback: Message | None = None  # It is the memo from before a downgrade.
 
     async def recall(self, wait: float) -> Message:
         """Return the note and the runs of the lock."""
         if self._kept is not None and not self._hold.has_ended():
             return self._kept
         shared = self._shared
-        memo: Message = (await self.ask("Recall", wait)).get("memo", {})
-        if shared:
+        try:
+            memo: Message = (await self.ask("Recall", wait)).get("memo", {})
+        except ConchError as error:
+            if error.name != "NOTE_UNCERTAIN" or self._fallback is None:
+                raise
+            memo, shared = self._fallback, True
+        if shared and self._kept is None:
             self._kept = memo
-        return memo
+        return memo if self._kept is None else self._kept
 
     async def prefetch(self) -> None:
         """Read the memo of a sharer ahead of a move."""
@@ -118,11 +124,9 @@ class Memo(BaseMemo):
                 if not hold.has_ended():  # A released hold may still have to move.
                     hold.end(f"the peer has not confirmed its downgrade: {error}")
                 raise hold.error() from error
-            self._shared, earlier = True, None if self._unconfirmed else memo
+            self._shared, self._fallback = True, None if self._unconfirmed else memo
         if hold.roams:
             await self.prefetch()  # Somebody with the token may have written meanwhile.
-        if self._kept is None:
-            self._kept = earlier
 
     async def _send_downgrade(self, leg: Leg, left: float) -> Message:
         if leg.share is not None:
