@@ -160,8 +160,7 @@ func detachments(ctx context.Context) int {
 const MaxNote = 4096
 
 // Note returns the note that a holder has left with the lock, or nil if there is none. No
-// later holder sees an older note. A hold that shares its lock sees one note until it ends. After a
-// SetNote that has failed, a sharer that entered later may see the newer note meanwhile.
+// later holder sees an older note.
 //
 // Note waits until a majority of the voters has confirmed the note, which usually is the
 // case already. If ctx ends first, the error names the peers that it was waiting for.

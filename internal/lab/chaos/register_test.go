@@ -57,26 +57,6 @@ type heldOp struct {
 	shared bool
 }
 
-// backdateSharers prepares a history for isRegister. A sharer reads the note once, and keeps the result
-// (rule 39). A write that has failed may turn up afterwards, in the read of a later sharer. The reads of
-// earlier sharers may then count as having come before that read. No other operation changes.
-func backdateSharers(history []heldOp) (ops []noteOp) {
-	failed := make(map[string]bool)
-	for _, o := range history {
-		failed[o.note] = failed[o.note] || o.ret == forever
-	}
-	found := slices.DeleteFunc(slices.Clone(history), func(o heldOp) bool { return !o.shared || !failed[o.note] })
-	for _, o := range history {
-		for _, later := range found {
-			if o.shared && o.token < later.token {
-				o.call = min(o.call, later.call)
-			}
-		}
-		ops = append(ops, o.noteOp)
-	}
-	return ops
-}
-
 // readsInOrder reports whether each sharer has seen only one note, and no hold an older note than a hold
 // with a lower token.
 func readsInOrder(history []heldOp) bool {
@@ -105,7 +85,11 @@ func isSharedRegister(history []heldOp, atMost time.Duration) porcupine.CheckRes
 	if !readsInOrder(history) {
 		return porcupine.Illegal
 	}
-	return isRegister(backdateSharers(history), atMost)
+	ops := make([]noteOp, len(history))
+	for i, o := range history {
+		ops[i] = o.noteOp
+	}
+	return isRegister(ops, atMost)
 }
 
 // After a write of "a", sharers read one after the other.
@@ -120,7 +104,8 @@ func TestSharedRegister(t *testing.T) {
 		reads   []read
 		want    porcupine.CheckResult
 	}{
-		{"an earlier sharer misses a failed write", forever, []read{{5, "a"}, {4, ""}}, porcupine.Ok},
+		{"an earlier sharer misses a failed write", forever, []read{{5, "a"}, {4, ""}}, porcupine.Illegal},
+		{"a failed write turns up for a later sharer", forever, []read{{4, ""}, {5, "a"}}, porcupine.Ok},
 		{"an earlier sharer misses a confirmed write", 2, []read{{5, "a"}, {4, ""}}, porcupine.Illegal},
 		{"a sharer goes back", forever, []read{{6, "a"}, {4, "a"}, {4, ""}}, porcupine.Illegal},
 		{"a sharer goes forward", forever, []read{{4, ""}, {4, "a"}}, porcupine.Illegal},
