@@ -29,12 +29,22 @@ other() { ok "systemd-run --quiet --unit peer-$1 -p Type=notify conch peer --con
 others() { other b others.toml "$@"; other c others.toml "$@"; }
 # change WORDS runs conch voters with words that the manual has, too.
 change() { ok "grep -qF '\`conch voters $1\`' /manual/voters; conch voters $1"; }
+# readme_job USER LOCK [EDIT] has cron start the README's job twice, and wants one run. EDIT is for sed.
+readme_job() {
+	ok "sed 's/^0 3 /* * /; s/nightly-report/$2/; s,\$, >>/tmp/cron 2>\&1; echo exit \$? >>/tmp/cron,; $3' /manual/crontab | crontab -u $1 -; crontab -u $1 -l"
+	soon '[ "$(grep -c ^exit /tmp/cron)" -ge 2 ]'
+	ok "crontab -u $1 -r"
+	ok 'cat /tmp/cron; [ "$(grep ^exit /tmp/cron | uniq)" = "exit 0" ]'
+	ok "cat /tmp/report; [ \"\$(cat /tmp/report)\" = '$1 ran $2' ]"
+	rm -f /tmp/cron /tmp/report
+}
 
 # The names in the manual's list of peers lead to this machine, the editor writes that list, and apt asks nothing.
 printf '127.0.0.1 localhost\n127.0.0.11 a.example.org\n127.0.0.12 b.example.org\n127.0.0.13 c.example.org\n' >/etc/hosts
 printf '127.0.0.14 d.example.org\n127.0.0.15 e.example.org\n127.0.0.22 b2.example.org\n' >>/etc/hosts
 printf '#!/bin/sh\ncat /manual/list >>"$1"\n' | install /dev/stdin /usr/local/bin/editor
 echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false";' >/etc/apt/apt.conf.d/yes
+printf '#!/bin/sh\necho "$LOGNAME ran $CONCH_LOCK" >>/tmp/report\n' | install /dev/stdin /usr/local/bin/report.sh
 useradd -m anna
 useradd -m bob
 # Carol and her group come from a module of the name service, as with LDAP.
@@ -81,6 +91,7 @@ ok "sed '/^MAILTO=/d; s/^0 3 /* * /; s,\$, >>/tmp/dora 2>\&1; echo exit \$? >>/t
 soon '[ "$(grep -c ^exit /tmp/dora)" -ge 2 ]'
 ok 'crontab -u dora -r; cat /tmp/dora; [ "$(grep ^exit /tmp/dora | uniq)" = "exit 0" ] && [ "$(grep -c "made on web1" /tmp/dora)" = 1 ]'
 as_dora jobs
+readme_job dora leased-report
 ok 'crontab -u dora /manual/alerts; crontab -u dora -r'
 web2='--addr unix:/home/bob/web2/conch.sock'
 manual stop
@@ -171,11 +182,7 @@ exits 77 'as carol conch lock nightly-x -- true'
 soon 'grep user:carol /var/lib/conch/audit.log'
 
 echo "=== An ordinary user's cron job"
-printf '#!/bin/sh\necho "$LOGNAME ran $CONCH_LOCK" >>/tmp/report\n' | install /dev/stdin /usr/local/bin/report.sh
-ok "sed 's/^0 3 /* * /; s,\$, >>/tmp/cron 2>\&1; echo exit \$? >>/tmp/cron,' /manual/crontab | crontab -u anna -; crontab -u anna -l"
-soon '[ "$(grep -c ^exit /tmp/cron)" -ge 2 ]'
-ok 'crontab -u anna -r; cat /tmp/cron; [ "$(grep ^exit /tmp/cron | uniq)" = "exit 0" ]'
-ok 'cat /tmp/report; [ "$(cat /tmp/report)" = "anna ran nightly-report" ]'
+readme_job anna nightly-report 's/ --lease 5m//' # The voters of this cluster are not managed.
 
 echo '=== A user with a peer of her own'
 ok 'systemd-run --quiet --unit own --uid anna -p Type=notify conch peer --name own --peer own=127.0.0.1:7500'
