@@ -7,7 +7,9 @@
 # Wine 8 is not Windows. It enforces no access lists, and makes no symbolic links. Its Unix sockets are
 # a stand-in from wine.c.
 set -euo pipefail
-[ "$$" = 1 ] || exec unshare --user --map-root-user --net --pid --fork --kill-child --mount-proc "$BASH" "$0" "$@"
+# Addresses are not randomized, because Debian's Wine has no preloader: a process cannot start if Linux
+# puts its heap at 0x7ffe0000, where Windows has the shared user data.
+[ "$$" = 1 ] || exec setarch -R unshare --user --map-root-user --net --pid --fork --kill-child --mount-proc "$BASH" "$0" "$@"
 
 here=$(dirname "$0")
 base=${XDG_CACHE_HOME:-$HOME/.cache}/conch-ci/wine
