@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -15,6 +16,18 @@ import (
 type tutorial struct {
 	t    *testing.T
 	text string
+	zone string // of the machines
+}
+
+// afternoonZone returns a time zone in which the hour is 15. There, the tutorial's job does not
+// become due during a test.
+func afternoonZone() string {
+	return fmt.Sprintf("Etc/GMT%+d", (time.Now().UTC().Hour()+21)%24-12) // The sign of these names is reversed.
+}
+
+// inZone puts a command, and the machine that runs the command, into one time zone, as the tutorial asks.
+func (p tutorial) inZone(command string) string {
+	return "TZ=" + p.zone + " " + strings.ReplaceAll(command, "Europe/Berlin", p.zone)
 }
 
 // block returns the commands that are marked with a name, as a user without the package runs them.
@@ -55,7 +68,7 @@ func TestTutorial(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, n := tutorial{t, string(text)}, newNetwork(t, 3)
+	page, n := tutorial{t, string(text), afternoonZone()}, newNetwork(t, 3)
 	web1, web2, web3 := n.web(1), n.web(2), n.web(3)
 
 	first := web1.start("exec script -qefc 'exec " + page.block("init") + "' /dev/null")
@@ -76,13 +89,14 @@ func TestTutorial(t *testing.T) {
 	page.shows("status", web2.run(0, page.block("status")))
 
 	web1.run(0, page.block("script"))
-	page.shows("job", web1.run(0, page.block("job")))
+	job := page.inZone(page.block("job"))
+	page.shows("job", web1.run(0, job))
 	quoted := regexp.MustCompile("In a terminal, it says [^`]*`([^`]+)`").FindStringSubmatch(page.text)
-	if said := web2.run(0, `script -qefc "`+page.block("job")+`" /dev/null`); quoted == nil || !strings.Contains(said, quoted[1]) {
+	if said := web2.run(0, `script -qefc "`+job+`" /dev/null`); quoted == nil || !strings.Contains(said, quoted[1]) {
 		t.Errorf("the tutorial says %q, but a terminal shows:\n%s", quoted, said)
 	}
 	alerts := page.cronJobs("alerts")
-	for _, line := range []string{page.block("job"), page.cronJobs("nightly")[0], alerts[0], alerts[1]} {
+	for _, line := range []string{job, page.inZone(page.cronJobs("nightly")[0]), alerts[0], alerts[1]} {
 		if said := web2.run(0, line); said != "" {
 			t.Errorf("%s printed:\n%s", line, said)
 		}
@@ -93,7 +107,7 @@ func TestTutorial(t *testing.T) {
 	web1.await("! " + alerts[1])
 	web1.says(exit.False, alerts[1], "voter web3 is down")
 	page.shows("stop", web1.run(0, page.block("status")))
-	web1.run(1, "conch jobs forget nightly-report >/dev/null; echo 'exit 1' >>report.sh; "+page.block("job"))
+	web1.run(1, "conch jobs forget nightly-report >/dev/null; echo 'exit 1' >>report.sh; "+job)
 	web2.says(exit.False, alerts[0], "nightly-report failed on web1")
 	web3.peer("peer")
 	web1.awaitStatus(healthy)
