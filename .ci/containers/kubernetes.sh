@@ -5,6 +5,11 @@ source "$root/.ci/containers/node.sh"
 # holder prints the peer at which the long job holds its lock.
 holder() { at conch-1 why nightly-long --json | jq -er 'first(.. | objects | select(has("token") and has("peer"))).peer'; }
 
+# postpone_cronjob moves the daily run half a day away, so that no further run becomes due during the test.
+postpone_cronjob() {
+	sed "s/\"0 3 /\"0 $(date -u -d '12 hours' +%-H) /" packaging/kubernetes-invitation/cronjob.yaml | kubectl apply -f -
+}
+
 # runs_once wants the command of the CronJob not to run again when Kubernetes starts further jobs.
 runs_once() {
 	kubectl patch cronjob nightly-report --patch '{"spec": {"schedule": "* * * * *"}}'
@@ -40,6 +45,7 @@ step "starting the peers and the jobs"
 manual 'kubernetes: start'
 soon soon prints 'survives 1 failure' at conch-0 status
 manual 'kubernetes: cronjob'
+postpone_cronjob
 prints '^inside, with token [0-9]' manual 'kubernetes: run'
 start_prometheus
 start_long_job <packaging/kubernetes-invitation/cronjob.yaml
