@@ -268,6 +268,7 @@ func TestEndOfMovedHold(t *testing.T) {
 	moved("late lease", func(t *testing.T, n *network, _ *client.Client, hold *conch.Hold) {
 		left := time.Until(hold.Deadline())
 		n.mute(left - 50*time.Millisecond) // The hold has ended by then.
+		n.queue(left)                      // A new session would make the client ignore the late answer.
 		<-time.After(left)
 		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
 			t.Errorf("Unlock after a gap: %v", err)
