@@ -47,6 +47,8 @@ func TestRemovedMemberIsShutOut(t *testing.T) {
 	}
 	a := must(conch.Join(ctx, cfg))
 	defer a.Close()
+	// Waiting for the peer here keeps the session young: its first periodic check comes well after the removal.
+	hold := must(a.Mutex("x").Lock(ctx))
 	server := service.New(env.Open(a))
 	defer server.Close()
 	listener := must(inbound.ListenTCP("127.0.0.1:0", inbound.Door{Certs: must(certs.Open(certs.Settings{Cert: own}, nil))}))
@@ -65,6 +67,10 @@ func TestRemovedMemberIsShutOut(t *testing.T) {
 	must(watch.Recv())
 
 	must(a.ChangeVoters(ctx, conch.Change{Remove: "b"}, conch.Request{By: "test"}, nil))
+	// This call comes first, because the periodic check that ends the watch also closes the session's connection.
+	if _, err := asClient.Mutex("y").Lock(ctx); err == nil || !strings.Contains(err.Error(), "not a member") {
+		t.Errorf("the open session: %v, want a refusal", err)
+	}
 	refused := func(call string, err error) {
 		t.Helper()
 		if status.Code(err) != codes.PermissionDenied {
@@ -76,10 +82,6 @@ func TestRemovedMemberIsShutOut(t *testing.T) {
 		_, err = watch.Recv()
 	}
 	refused("the open watch", err)
-	if _, err := asClient.Mutex("y").Lock(ctx); err == nil || !strings.Contains(err.Error(), "not a member") {
-		t.Errorf("the open session: %v, want a refusal", err)
-	}
-	hold := must(a.Mutex("x").Lock(ctx))
 	token := uint64(hold.Token())
 	_, err = records.List(ctx, &wire.ListRequest{Party: party})
 	refused("List", err)
