@@ -57,11 +57,15 @@ func TestKilled(t *testing.T) {
 			if then == "exit 0" {
 				r.warning() // so it knows
 			}
+			children := slices.DeleteFunc(processes(), func(p process) bool { return p.parent != r.Process.Pid || p.pid == stranger })
 			r.Process.Kill()
 			r.Wait()
 			r.ended = true
 			if rest, err := io.ReadAll(r.out); err != nil { // there is an end when all have ended
 				t.Errorf("somebody lives: %v, after %.100q", err, rest)
+			}
+			for _, p := range children { // One of them is the keeper.
+				awaitKeeper(t, p.pid)
 			}
 			if !spared(t, stranger) {
 				t.Error("the stranger is dead")
@@ -83,14 +87,24 @@ func TestKilledTogether(t *testing.T) {
 }
 
 // keeper returns the runner's other child.
-func (r *run) keeper(command int) int {
+func (r *run) keeper(command int) int { return keeperOf(r.t, r.Process.Pid, command) }
+
+func keeperOf(t *testing.T, runner, command int) int {
+	t.Helper()
 	for _, p := range processes() {
-		if p.parent == r.Process.Pid && p.pid != command {
+		if p.parent == runner && p.pid != command {
 			return p.pid
 		}
 	}
-	r.t.Fatal("there is no keeper")
+	t.Fatal("there is no keeper")
 	return 0
+}
+
+// awaitKeeper waits until a keeper has ended. A keeper kills in rounds, so it may still kill
+// another process when the whole job is dead.
+func awaitKeeper(t *testing.T, pid int) {
+	t.Helper()
+	eventually(t, "the keeper has ended", func() bool { return state(pid) == 0 || state(pid) == 'Z' })
 }
 
 // TestRunnerStopped: if we alone are stopped, the job ends with the lease. (That it does

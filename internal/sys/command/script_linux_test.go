@@ -193,11 +193,13 @@ func TestOthersInScript(t *testing.T) {
 				t.Fatal(err)
 			}
 			s := startShell(t, "COMMAND_KILL_AFTER=100ms", "COMMAND_ORDERS="+orders)
-			command := script(t, "trap '' TERM USR1; echo command=$$; sleep 1000 & echo inside=$!; setsid sleep 1000 & echo outside=$!; "+c.last)
+			command := script(t, "trap '' TERM USR1; echo command=$$; echo runner=$PPID; read -r _; sleep 1000 & echo inside=$!; setsid sleep 1000 & echo outside=$!; "+c.last)
 			s.typed("bash " + script(t, "(sleep 1000 & echo other=$!); $run bash "+command+"; echo ended=$?; read -r x") + "\n")
 			other := s.number("other")
 			defer unix.Kill(other, unix.SIGKILL)
 			first := s.number("command")
+			keeper := keeperOf(t, s.number("runner"), first)
+			s.typed("\n")
 			job := []int{s.number("inside"), s.number("outside")}
 			if c.last == "exit 3" {
 				eventually(t, "the command has ended", func() bool { return state(first) == 0 || state(first) == 'Z' })
@@ -213,6 +215,7 @@ func TestOthersInScript(t *testing.T) {
 			for _, pid := range job {
 				eventually(t, "all of the job are dead", func() bool { return state(pid) == 0 || state(pid) == 'Z' })
 			}
+			awaitKeeper(t, keeper)
 			if !spared(t, other) {
 				t.Error("the other one is dead")
 			}
