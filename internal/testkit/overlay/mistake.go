@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -48,9 +49,9 @@ func Catch(t *testing.T, edits []Edit, selections ...Tests) {
 		t.Fatal(err)
 	}
 	defer os.RemoveAll(dir)
-	m := mutant{edits: edits, dir: dir}
+	mutant := &build{edits: edits, dir: dir}
 	for _, s := range selections {
-		switch name, err := s.catch(m); {
+		switch name, err := s.catch(mutant); {
 		case errors.Is(err, errSkipped):
 			t.Skip(err)
 		case err != nil:
@@ -74,14 +75,14 @@ var (
 var controls sync.Map
 
 // catch returns the name of a test that catches the mutant.
-func (s Tests) catch(m mutant) (string, error) {
+func (s Tests) catch(mutant *build) (string, error) {
 	control, _ := controls.LoadOrStore(fmt.Sprintf("%#v", s), sync.OnceValue(s.control))
 	if err := control.(func() error)(); err != nil {
 		return "", err
 	}
 	verdict := errNotCaught
 	for _, pkg := range s.packages() {
-		out, err := m.test(pkg, s.flags())
+		out, err := mutant.test(pkg, s.flags())
 		if err == nil {
 			continue
 		}
@@ -93,12 +94,32 @@ func (s Tests) catch(m mutant) (string, error) {
 	return "", verdict
 }
 
+// unedited returns the build that all controls share. The build outlives each test, so its
+// directory is next to the running test binary, where go test removes it.
+var unedited = sync.OnceValues(func() (*build, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(filepath.Dir(self), "control")
+	return &build{dir: dir}, err
+})
+
 // control runs the tests on the unedited code.
 func (s Tests) control() error {
-	out, err := Test(nil, append(s.flags(), s.packages()...)...)
-	switch {
-	case err != nil:
-		return fmt.Errorf("%w: %w\n%s", errControl, err, out)
+	code, err := unedited()
+	if err != nil {
+		return err
+	}
+	var all strings.Builder
+	for _, pkg := range s.packages() {
+		out, err := code.test(pkg, s.flags())
+		if err != nil {
+			return fmt.Errorf("%w: %w\n%s", errControl, err, out)
+		}
+		all.WriteString(out)
+	}
+	switch out := all.String(); {
 	case strings.Contains(out, "--- PASS: "):
 		return nil
 	case strings.Contains(out, "--- SKIP: "):
@@ -114,11 +135,11 @@ func (s Tests) packages() []string {
 	return s.Packages
 }
 
-// flags returns the flags in the form that both go test and a test binary accept.
+// flags returns the flags for a test binary.
 func (s Tests) flags() []string {
 	return []string{
 		"-test.v", "-test.failfast", "-test.run=" + s.Run, "-test.skip=^TestMistakes$",
-		"-test.timeout=" + s.Within,
+		"-test.paniconexit0", "-test.timeout=" + s.Within,
 	}
 }
 

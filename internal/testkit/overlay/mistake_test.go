@@ -31,7 +31,7 @@ func TestOnlyAssertionsCatch(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			tests := Tests{Run: c.run, Within: "5s", Packages: []string{"./testdata/sample"}}
-			m := mutant{edits: []Edit{{sample, "return 42", c.code}}, dir: t.TempDir()}
+			m := &build{edits: []Edit{{sample, "return 42", c.code}}, dir: t.TempDir()}
 			if _, err := tests.catch(m); !errors.Is(err, c.want) {
 				t.Errorf("got %v, want %v", err, c.want)
 			}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/conchlock/conch/internal/testkit/longtest"
@@ -28,21 +29,33 @@ func Test(edits []Edit, args ...string) (string, error) {
 	return execute(".", "go", append([]string{"test", "-vet=off", "-count=1", "-overlay", overlay}, args...))
 }
 
-// A mutant is the code with edits. It links the tests of each package once, into dir.
-type mutant struct {
+// A build is the code with edits. It links the tests of each package once, into dir.
+type build struct {
 	edits []Edit
 	dir   string
+
+	linking sync.Mutex
 }
 
 // test runs the tests of the package in the directory pkg, and returns what they printed.
-func (m mutant) test(pkg string, flags []string) (string, error) {
-	binary := filepath.Join(m.dir, fmt.Sprintf("%x.test", pkg))
-	if _, err := os.Stat(binary); err != nil {
-		if out, err := Test(m.edits, "-c", "-o", binary, "-ldflags=-s -w", pkg); err != nil {
-			return out, err
-		}
+func (b *build) test(pkg string, flags []string) (string, error) {
+	binary := filepath.Join(b.dir, fmt.Sprintf("%x.test", pkg))
+	if out, err := b.link(pkg, binary); err != nil {
+		return out, err
 	}
 	return execute(pkg, binary, flags)
+}
+
+// link makes the test binary unless it exists, and returns what the compiler printed.
+func (b *build) link(pkg, binary string) (string, error) {
+	b.linking.Lock()
+	defer b.linking.Unlock()
+	if _, err := os.Stat(binary); err == nil {
+		return "", nil
+	}
+	// Compiling is faster without debug information. Other modules stay as they are in the cache.
+	const compiler = "-gcflags=github.com/conchlock/conch/...=-dwarf=false"
+	return Test(b.edits, "-c", "-o", binary, compiler, "-ldflags=-s -w", pkg)
 }
 
 func execute(dir, program string, args []string) (string, error) {
