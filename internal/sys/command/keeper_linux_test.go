@@ -101,7 +101,7 @@ func keeperOf(t *testing.T, runner, command int) int {
 }
 
 // awaitKeeper waits until a keeper has ended. A keeper kills in rounds, so it may still kill
-// another process when the whole job is dead.
+// another process after the whole job has died.
 func awaitKeeper(t *testing.T, pid int) {
 	t.Helper()
 	eventually(t, "the keeper has ended", func() bool { return state(pid) == 0 || state(pid) == 'Z' })

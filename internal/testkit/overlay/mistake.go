@@ -148,13 +148,13 @@ func (s Tests) flags() []string {
 //
 // A test that reaches the time limit reports no failure. A test that panics does, right before
 // the panic. That counts if the panic is a check, such as a broken contract or a deadlock that
-// testing/synctest has found, but not if it is a runtime error.
+// testing/synctest has found, but not if it is a runtime error or reports a call of os.Exit.
 func failedAssertion(output string) string {
 	failed := ""
 	for line := range strings.Lines(output) {
 		switch rest, fails := strings.CutPrefix(line, "--- FAIL: "); {
 		case strings.HasPrefix(line, " "): // This line belongs to a subtest or a log.
-		case strings.HasPrefix(line, "panic: runtime error"):
+		case strings.HasPrefix(line, "panic: runtime error"), strings.HasPrefix(line, "panic: unexpected call to os.Exit"):
 			failed = ""
 		case failed != "":
 			return failed

@@ -25,6 +25,7 @@ func TestOnlyAssertionsCatch(t *testing.T) {
 		{"time limit", "Answer", "select {}", errNoAssertion},
 		{"build failure", "Answer", "return", errNoAssertion},
 		{"crash", "Answer", "var p *int; return *p", errNoAssertion},
+		{"exit", "Answer", "os.Exit(0); return 42", errNoAssertion},
 		{"broken test", "Broken", "return 41", errControl},
 		{"skipped test", "Skipped", "return 41", errSkipped},
 		{"renamed test", "Missing", "return 41", errNoTests},

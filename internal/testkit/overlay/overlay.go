@@ -29,7 +29,7 @@ func Test(edits []Edit, args ...string) (string, error) {
 	return execute(".", "go", append([]string{"test", "-vet=off", "-count=1", "-overlay", overlay}, args...))
 }
 
-// A build is the code with edits. It links the tests of each package once, into dir.
+// A build is the code with its edits, if any. It links the tests of each package once, into dir.
 type build struct {
 	edits []Edit
 	dir   string
@@ -53,7 +53,8 @@ func (b *build) link(pkg, binary string) (string, error) {
 	if _, err := os.Stat(binary); err == nil {
 		return "", nil
 	}
-	// Compiling is faster without debug information. Other modules stay as they are in the cache.
+	// Compiling is faster without debug information. The flag leaves out dependencies, so their
+	// cached builds stay usable.
 	const compiler = "-gcflags=github.com/conchlock/conch/...=-dwarf=false"
 	return Test(b.edits, "-c", "-o", binary, compiler, "-ldflags=-s -w", pkg)
 }

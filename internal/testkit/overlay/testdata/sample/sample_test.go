@@ -1,6 +1,11 @@
 package sample
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
+
+var _ = os.Exit // An edit cannot add an import.
 
 // answer is what the tests of package overlay edit.
 func answer() int { return 42 }
