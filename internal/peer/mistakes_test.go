@@ -30,7 +30,6 @@ func TestMistakes(t *testing.T) {
 		{"former members are not stored", "FormerMembersAreRemembered", "node/Node.keepFormer", "KeepFormer(a.removed)", "KeepFormer(nil)"},
 		{"former members are not passed on", "FormerMembersAreRemembered", "transport/link/Transport.learn", "len(h.Former) > 0", "len(h.Former) < 0"},
 		{"a removed peer is answered", "RemovedMemberIsShutOut", "transport/Views.asked", "GetFrom())); err != nil {\n\t\treturn nil, status.Error(codes.PermissionDenied, err.Error())\n\t}\n\treturn *l", "GetFrom())); false {\n\t\treturn nil, err\n\t}\n\treturn *l"},
-		{"a removed peer keeps its connection as a client", "RemovedMemberIsShutOut", "../server/service/direct.call", "d.locks.peer); err != nil {", "d.locks.peer); false {"},
 		{"a managed voter with a damaged note is taken for a new one", "DamagedNoteIsRepaired", "Peer.setup", `kept.Damage() != ""`, "false"},
 		{"the others copy from a damaged voter", "NobodyCopiesFromADamagedVoter", "../../algo/relay/internal/voter/Store.copyMemos", " && !s.sources[v].damaged", ""},
 		{"a recovered voter does not answer again", "RecoveredVoterAnswersAgain", "../../algo/relay/internal/voter/Store.answerAgain", "sent.blank && ", "sent.blank && s.site.Config == nil && "},

@@ -47,7 +47,6 @@ func TestRemovedMemberIsShutOut(t *testing.T) {
 	}
 	a := must(conch.Join(ctx, cfg))
 	defer a.Close()
-	// Waiting for the peer here keeps the session young: its first periodic check comes well after the removal.
 	hold := must(a.Mutex("x").Lock(ctx))
 	server := service.New(env.Open(a))
 	defer server.Close()
@@ -67,7 +66,6 @@ func TestRemovedMemberIsShutOut(t *testing.T) {
 	must(watch.Recv())
 
 	must(a.ChangeVoters(ctx, conch.Change{Remove: "b"}, conch.Request{By: "test"}, nil))
-	// This call comes first, because the periodic check that ends the watch also closes the session's connection.
 	if _, err := asClient.Mutex("y").Lock(ctx); err == nil || !strings.Contains(err.Error(), "not a member") {
 		t.Errorf("the open session: %v, want a refusal", err)
 	}

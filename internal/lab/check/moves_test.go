@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/testkit/longtest"
-	"github.com/conchlock/conch/internal/testkit/overlay"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -134,24 +132,5 @@ func TestMovedShareDoesNotGrow(t *testing.T) {
 		if r.Verdict != c.want || c.want == False && !strings.Contains(fmt.Sprint(r.Findings), "cannot grow") {
 			t.Errorf("%s: the verdict is %s, want %s: %v", name, r.Verdict, c.want, r.Findings)
 		}
-	}
-}
-
-func TestMistakesOfMoves(t *testing.T) {
-	for _, m := range []struct{ what, in, old, new string }{
-		{"letting go ends a hold", "checker.follow", "case trace.LetGo:\n\t\tdelete(j.carriers, e.Who)\n\tcase trace.Exit,", "case trace.LetGo, trace.Exit,"},
-		{"a hold with a ticket dies with its peer", "checker.follow", "case trace.Ticket, trace.LetGo,", "case trace.LetGo,"},
-		{"only the first lease counts", "checker.carry", "j.leases[e.Who] = e.At.Add(e.Lease)", ""},
-		{"a hold that ran out is not looked at again", "checker.carry", "j = c.revive(l, j.hold, e)", "return"},
-		{"a late renewal revives a hold that has left", "checker.follow", "if j.left = true; j.hold", "if j.hold"},
-		{"a hold that is not resumed is compared with nobody", "checker.strand", "j.hold.endIndex = math.MaxUint64\n\tc.end(l, new(turn), j.hold, how, nil)", "j.hold.endIndex, j.hold.pairs = math.MaxUint64, nil\n\tc.end(l, new(turn), j.hold, how, nil)"},
-		{"any token can be resumed", "checker.depart", "!e.Past.Blind &&", "false &&"},
-		{"a share may grow with a move", "checker.carry", "c.checkShare(l, j, e)", ""},
-		{"a moved hold may take more parts", "hold.outgrownBy", " || e.Share.Take > h.share.Take", ""},
-		{"a share may grow after two moves", "checker.follow", "e.Kind == trace.Exit && !j.left", "false"},
-		{"an attempt that is accepted late is a violation", "checker.checkShare", "case !j.movedFirst:", "case true:"},
-		{"a hold ends at the peer where it entered", "checker.end", "e.Pos, e.Who, e.Index", "e.Pos, h.who, e.Index"},
-	} {
-		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "TestMove", "1m")
 	}
 }

@@ -69,6 +69,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"the hold of any program lapses", "TestSilentWaiters", "../session/Session.lapses", "r.leaseEnd != 0 && s.client.Punctual", "r.leaseEnd != 0"},
 	{"a silent waiter gets its turn", "TestSilentWaiters", "../session/Session.settle", "case s.skips(r, now):", "case false:"},
 	{"a stopping peer forgets its holders", "TestStopKeepsHolders", "../session/Table.Find", "len(s.requests) == 0", "true"},
+	{"a removed peer makes new calls on its open connection", "LosesItsUpgraded", "direct.call", "d.locks.peer); err != nil {", "d.locks.peer); false {"},
 }
 
 // TestMistakes makes every mistake and demands that a test notices:
@@ -77,6 +78,31 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 func TestMistakes(t *testing.T) {
 	t.Parallel()
 	for _, m := range mistakes {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")
+	}
+	moveMistakes(t)
+}
+
+func moveMistakes(t *testing.T) {
+	for _, m := range []struct{ what, tests, in, old, new string }{
+		{"an abandoned hold is released", "HoldMoves", "../../peer/node/Hold.Abandon", "case h.carried != nil:", "case false:"},
+		{"a closing peer releases a carried hold", "HoldMoves", "../../peer/node/Node.giveUp", "n.evict(h,", "n.leave(h,"},
+		{"the end of a lease releases a carried hold", "OldLeaseEnds", "../../peer/node/Node.endExpired", "n.evict(h,", "n.leave(h,"},
+		{"a hold that has moved counts as lost", "HoldMoves", "../../peer/node/Node.drop", "= trace.LetGo, true", "= trace.Lost, true"},
+		{"a forced end leaves the ticket valid", "SteerMoved", "../../peer/node/Node.steer", "w.End && h.carried != nil", "false"},
+		{"a withdrawn hold is renewed", "ResumeIsWithdrawn", "../../peer/node/Node.resumed", "n.withdrawn = append(n.withdrawn, h)", ""},
+		{"a peer forgets that it was outlived", "RebootWaits", "../../peer/node/Node.stop", "n.leaser.Outlived()", "false"},
+		{"a peer without a directory does, too", "SurvivesAllPeers", "../session/Session.lease", "max(t.outlived, end)", "0"},
+		{"the end of a session is an unlock", "HoldMoves", "../session/Session.end", "s.abandon(r, errEnded, timedOut)", "s.release(r, errEnded, timedOut)"},
+		{"the death of any process is an unlock", "HoldMoves", "../session/Session.die", "if alone {", "if true {"},
+		{"a silent program keeps its hold", "IsNotResumed", "../session/Session.lapses", "s.patience()/2 +", "s.patience()*2 +"},
+		{"a stop waits for holds with tickets", "TicketWhileStopping", "../session/Table.Drain", "if !r.letGo {", "if true {"},
+		{"renewals are not pushed", "NotesMove", "../session/Session.begin", "move.Renewed = s.refresh", "move.Renewed = func() {}"},
+		{"a call from before the move is admitted", "NotesMove", "../session/Session.admit", "min(want.Sequence, math.MaxUint64-1) + 1", "min(0, math.MaxUint64)"},
+		{"a late Resume keeps the lock", "ResumeAfterRelease", "../session/Session.settle", "case s.resumesReleased(r):", "case false:"},
+		{"anybody may show a ticket", "ResumeNeedsRight", "../session/Session.admit", "if !allowed {", "if !allowed && want.Move == nil {"},
+		{"a damaged ticket goes to the voters", "BadTickets", "parseTicket", " || !t.wellFormed()", ""},
+	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")
 	}
 }

@@ -1,8 +1,7 @@
 package service
 
 import (
-	"context"
-	"net"
+	"crypto/tls"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -10,8 +9,11 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/access/certs"
 	"github.com/conchlock/conch/internal/access/rules"
+	"github.com/conchlock/conch/internal/server/inbound"
 	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/testkit/certstest"
 	"github.com/conchlock/conch/internal/virtual"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -113,17 +115,20 @@ func TestRemovedPeerLosesItsUpgradedConnection(t *testing.T) {
 		}
 		s, l := New(env.Open(peer)), virtual.NewListener()
 		defer s.Close()
-		s.http.ConnContext = func(ctx context.Context, socket net.Conn) context.Context {
-			c := &conn{Conn: socket}
-			c.asked.Do(func() { c.who = rules.Peer("b") })
-			return context.WithValue(ctx, connKey{}, c)
+		ca := certstest.New(t, t.TempDir())
+		certsOf := func(name string) *certs.Source {
+			source, err := certs.Open(certs.Settings{Cert: ca.Peer(t, name)}, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return source
 		}
-		s.Serve(l)
+		s.Serve(inbound.Secure(l, inbound.Door{Certs: certsOf("a")}))
 		socket, err := l.Dial(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, ended := upgrade(t, socket), make(chan error, 1)
+		c, ended := upgrade(t, tls.Client(socket, certsOf("b").Client("a", "http/1.1"))), make(chan error, 1)
 		defer c.Close()
 		request := &conchv1.AcquireRequest{Session: open(t, s).ID(), RequestId: "1", Lock: "held"}
 		go func() {
@@ -134,8 +139,15 @@ func TestRemovedPeerLosesItsUpgradedConnection(t *testing.T) {
 			t.Fatalf("the call of a member has ended: %v", err)
 		case <-time.After(time.Minute):
 		}
+		synctest.Wait() // A periodic check of the connection may be due now.
 		if _, err := peer.ChangeVoters(t.Context(), conch.Change{Remove: "b"}, conch.Request{By: "test"}, nil); err != nil {
 			t.Fatal(err)
+		}
+		// The connection stays open until the next periodic check, so each call needs a check of its own.
+		free := &conchv1.AcquireRequest{Session: request.GetSession(), RequestId: "2", Lock: "free"}
+		err = directly(t.Context(), c, conchv1connect.LocksAcquireProcedure, free, new(conchv1.AcquireResponse))
+		if err == nil || !strings.Contains(err.Error(), "not a member") {
+			t.Errorf("a new call of the removed peer: %v, want a refusal", err)
 		}
 		select {
 		case err := <-ended:
