@@ -66,6 +66,17 @@ func TestUnansweredUnlock(t *testing.T) {
 	}
 }
 
+// slowReader delays each answer, so that all other goroutines run while a call is unanswered.
+type slowReader struct{ net.Conn }
+
+func (s slowReader) Read(p []byte) (int, error) {
+	n, err := s.Conn.Read(p)
+	if n > 0 {
+		<-time.After(time.Millisecond)
+	}
+	return n, err
+}
+
 // The connection is dead, and all addresses fail while Unlock waits on it. Then a peer is found, and
 // Unlock waits for its answer.
 func TestUnlockAfterFailedRounds(t *testing.T) {
@@ -78,7 +89,8 @@ func TestUnlockAfterFailedRounds(t *testing.T) {
 				if outage.Load() {
 					return nil, syscall.ECONNREFUSED
 				}
-				return n.dial(ctx, network, addr)
+				conn, err := n.dial(ctx, network, addr)
+				return slowReader{conn}, err
 			},
 		}
 		c := must(client.New(env.On(client.Config{Addr: "a:1,b:1", Eager: true}, on)))
