@@ -123,9 +123,18 @@ func TestObserverSeesWaits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	awaitWaiter := func() {
+		for t.Context().Err() == nil && a.Status().Locks[0].Waiters == 0 {
+			runtime.Gosched()
+		}
+	}
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if _, err := mutex.Lock(ctx); !errors.Is(err, context.DeadlineExceeded) {
+	go func() {
+		awaitWaiter() // A timeout would begin before the wait that Lock measures.
+		time.AfterFunc(20*time.Millisecond, cancel)
+	}()
+	if _, err := mutex.Lock(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("the second caller gets %v", err)
 	}
 	if _, err := mutex.TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
@@ -137,9 +146,7 @@ func TestObserverSeesWaits(t *testing.T) {
 			hold.Unlock()
 		}
 	})
-	for a.Status().Locks[0].Waiters == 0 && t.Context().Err() == nil {
-		runtime.Gosched()
-	}
+	awaitWaiter()
 	began := time.Now()
 	a.Status() // which takes a little
 	waited := time.Since(began)
