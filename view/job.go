@@ -43,7 +43,8 @@ type Job struct {
 	AttemptsUsed int `json:"attempts_used,omitempty"`
 	// Unchecked is a recent run by a client of an earlier release, which has ignored a pause or Attempts.
 	Unchecked *Run `json:"unchecked,omitempty"`
-	// Unknown takes the place of Running if the peers that answer cannot tell whether the run goes on.
+	// Unknown takes the place of Running if the peers that answer cannot tell whether the run goes on,
+	// or if the run has not renewed its long lease for 25 seconds.
 	Unknown *Run `json:"unknown,omitempty"`
 	// ExhaustedKeys counts the keys of Once that have failed and have no attempts left, and ExhaustedKey
 	// is the latest of them. The job stays failed until each has succeeded or is forgotten.

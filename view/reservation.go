@@ -32,6 +32,16 @@ func (r *Reservation) Explain(now time.Time) string {
 	return text
 }
 
+// recentRenewal is the time in which the holder of a long lease renews at least twice.
+const recentRenewal = 25 * time.Second
+
+// RenewedRecently reports whether the reservation has begun or was renewed within 25 seconds of now, which
+// is the At of its view or list. If not, the holder of a long lease is dead, or is cut off and still at
+// work. The owner of a detached lock need not renew at all.
+func (r *Reservation) RenewedRecently(now time.Time) bool {
+	return now.Sub(r.Renewed).Abs() < recentRenewal // The clocks may have been set back.
+}
+
 // IsReservation reports whether the holder is a reservation under which no step runs. Peer is then
 // where the reservation began, and Deadline is its Until.
 func (h *Holder) IsReservation() bool { return h.Reservation != nil && h.Reservation.Token == h.Token }

@@ -48,7 +48,7 @@ func Jobs() *cobra.Command {
 			"  hung     a run has lasted so long that the next one is overdue\n" +
 			"  failed   no run has succeeded since the last failure, or a --once key has no attempts left\n" +
 			"  overdue  it has not succeeded within --grace, or for a whole period of --every\n" +
-			"  unknown  a run has begun, and the peers that know whether it goes on do not answer\n" +
+			"  unknown  a run may be dead: peers do not answer, or its --lease was not renewed for 25s\n" +
 			"  running  a run is in progress\n" +
 			"  ok       none of these\n\n" +
 			"With --runs, list the runs of the job whose whole name is PREFIX: its last 100 successes, its\n" +

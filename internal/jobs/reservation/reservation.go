@@ -36,9 +36,13 @@ type Reservation struct {
 
 	Label          string
 	Peer           algo.PeerName // where the reservation began
-	Since, Renewed time.Time
-	Ended          string // who has closed the reservation by force, and why
+	Since, Renewed time.Time     // by the voters' clocks; see Skew
+	Ended          string        // who has closed the reservation by force, and why
 }
+
+// Skew returns by how much a peer corrects Since and Renewed if its clock is ahead of the voters'. Seconds
+// matter, because views judge an owner by its last renewal. Less than that is noise of the measurement.
+func Skew(ahead time.Duration) time.Duration { return ahead.Truncate(time.Second) }
 
 // Hash stands for the name of an owner or a client, so that memos do not reveal the name.
 type Hash [16]byte

@@ -41,6 +41,8 @@ type Local interface {
 	Steer(lock string, w node.Demand) (*node.HoldState, error)
 	// Peers lists the others, sorted by name.
 	Peers() []node.PeerStatus
+	// ClockAhead is that of node.Node.
+	ClockAhead() time.Duration
 	// Knows reports whether another peer belongs to the cluster now.
 	Knows(peer algo.PeerName) bool
 	// PeersChanged returns a channel that is closed when Peers or Knows says something else.

@@ -92,6 +92,8 @@ func (f *fake) Steer(lock string, w node.Demand) (*node.HoldState, error) {
 	return &told, nil
 }
 
+func (f *fake) ClockAhead() time.Duration { return 0 }
+
 func (f *fake) Peers() (list []node.PeerStatus) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

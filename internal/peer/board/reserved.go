@@ -95,6 +95,22 @@ func (d *draft) until(r *reservation.Reservation) (first time.Time) {
 	return cmp.Or(first, d.memoFrom.at.Add(r.Length))
 }
 
+// useOwnClock converts the stored times of reservations to this peer's clock, like all times of a view.
+func (b *Board) useOwnClock(locks []view.Lock) {
+	if !slices.ContainsFunc(locks, isReserved) {
+		return
+	}
+	skew := reservation.Skew(b.local.ClockAhead())
+	for _, l := range locks {
+		if isReserved(l) {
+			r := l.Holder.Reservation
+			if r.Since, r.Renewed = r.Since.Add(skew), r.Renewed.Add(skew); l.Holder.IsReservation() {
+				l.Holder.Since = r.Since
+			}
+		}
+	}
+}
+
 // maxDoubted bounds the locks that are looked up for one view of all locks.
 const maxDoubted = 64
 

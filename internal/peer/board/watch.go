@@ -280,7 +280,9 @@ func (w *watch) view(ctx context.Context) view.View {
 	}
 	w.mu.Unlock()
 	var doubted []int
-	if v.Locks, v.More, doubted = merge(reports, now); w.lock == "" && len(doubted) > 0 {
+	v.Locks, v.More, doubted = merge(reports, now)
+	w.board.useOwnClock(v.Locks)
+	if w.lock == "" && len(doubted) > 0 {
 		w.board.settle(ctx, &v, doubted)
 	}
 	v.Warnings = warnings(reports)

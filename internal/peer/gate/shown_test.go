@@ -34,7 +34,7 @@ func TestJobShowsItsReservation(t *testing.T) {
 		pass(2 * ttl)
 		c.Cut("d")
 		pass(90 * time.Second)
-		if j := job(); j.State != view.JobRunning || j.Reservation == nil || j.Reservation.Explain(time.Now()) != "reserved for another 3m by export" {
+		if j := job(); j.State != view.JobUnknown || j.Reservation == nil || j.Reservation.Explain(time.Now()) != "reserved for another 3m by export" {
 			t.Errorf("during the outage, the job is %s with %+v", j.State, j.Reservation)
 		}
 		pass(4 * time.Minute)

@@ -118,8 +118,9 @@ func (h *Hold) mayReserve(c reservation.Change) error {
 // writeReservation makes the first write of a change.
 func (h *Hold) writeReservation(ctx context.Context, c reservation.Change) (written *reservation.Reservation, err error) {
 	err = h.Remember(ctx, func(m *memo.Memo) (err error) {
+		now := time.Now().Add(-reservation.Skew(m.ClockAhead))
 		written, err = c.Apply(m.Reservation, reservation.Writer{
-			Claim: h.claim(), Token: h.token, Label: h.about.Label, Peer: h.node.self, Now: m.ClusterTime(time.Now()), Random: rand.Uint64(),
+			Claim: h.claim(), Token: h.token, Label: h.about.Label, Peer: h.node.self, Now: now, Random: rand.Uint64(),
 		})
 		m.Reservation = written
 		return err

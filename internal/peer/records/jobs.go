@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/text/lockname"
 	"github.com/conchlock/conch/view"
 )
@@ -125,7 +126,7 @@ type openRun struct {
 	token algo.Token
 }
 
-// add adds a job if the memo has one. It takes a run without a result for one that goes on.
+// add adds a job if the memo has one. Unless a run without a result has a long lease, findEnded judges it.
 func (l *listing) add(kept algo.LockMemo) {
 	m, err := l.summarize(kept)
 	switch {
@@ -136,11 +137,17 @@ func (l *listing) add(kept algo.LockMemo) {
 		if r != nil {
 			l.reserved = append(l.reserved, len(l.list.Jobs))
 		}
-		// A run with a long lease lasts as long as its reservation, wherever its holder is.
-		if token := m.BegunBy(); token != 0 && (r == nil || r.Token != token) {
+		token := m.BegunBy()
+		j := m.Job(kept.Lock, token, l.list.At)
+		switch {
+		case token == 0:
+		case r == nil || r.Token != token:
 			l.open[kept.Lock] = openRun{len(l.list.Jobs), token}
+		case !(&view.Reservation{Renewed: r.Renewed}).RenewedRecently(l.list.At):
+			// The stored time decides, because the voters' timers start again after a crash.
+			markUnknown(&j)
 		}
-		l.list.Jobs = append(l.list.Jobs, m.Job(kept.Lock, m.BegunBy(), l.list.At))
+		l.list.Jobs = append(l.list.Jobs, j)
 	}
 }
 
@@ -148,11 +155,14 @@ func (l *listing) add(kept algo.LockMemo) {
 func (l *listing) addReservations(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
+	ahead := l.Node.ClockAhead() // The list has the voters' time.
+	skew := reservation.Skew(ahead)
 	added := func(v *view.View, i int) bool {
 		j := &l.list.Jobs[i]
 		if h := v.Lock(j.Name).Holder; h != nil && h.Reservation != nil {
-			j.Reservation = h.Reservation
-			j.Reservation.Until = j.Reservation.Until.Add(-l.Node.ClockAhead()) // The list has the voters' time.
+			r := h.Reservation
+			r.Since, r.Renewed, r.Until = r.Since.Add(-skew), r.Renewed.Add(-skew), r.Until.Add(-ahead)
+			j.Reservation = r
 		}
 		return j.Reservation != nil
 	}
@@ -218,7 +228,7 @@ func (l *listing) dropRunning(ctx context.Context) error {
 		for i, lock := range locks {
 			if errs[i] != nil {
 				l.list.Incomplete = cmp.Or(l.list.Incomplete, fmt.Sprintf("cannot tell whether the job %q is still running: %v", lock, errs[i]))
-				l.markUnknown(lock)
+				markUnknown(&l.list.Jobs[l.open[lock].index])
 			}
 			if errs[i] != nil || l.running(&views[i], lock) {
 				delete(l.open, lock)
@@ -241,14 +251,13 @@ func (l *listing) running(v *view.View, lock string) bool {
 		return false
 	}
 	if hidden || seen.Holder != nil && seen.Holder.Silent {
-		l.markUnknown(lock)
+		markUnknown(&l.list.Jobs[r.index])
 	}
 	return true
 }
 
-// markUnknown records that the open run of a lock may be running or dead.
-func (l *listing) markUnknown(lock string) {
-	j := &l.list.Jobs[l.open[lock].index]
+// markUnknown records that the open run of a job may be running or dead.
+func markUnknown(j *view.Job) {
 	j.Unknown, j.Running = j.Running, nil
 	j.Unknown.Took = 0
 	j.State = view.StateOf(j)

@@ -54,7 +54,7 @@ function remarks(job, digest) {
     const exhausted = job.exhausted_keys ? `${count(job.exhausted_keys, "key has", "keys have")} no attempts left.` : "";
     return [
         digest.pause ? `Paused ${digest.pause}` : "",
-        job.unknown ? "A run may still be going on, and some peers do not answer." : "",
+        job.unknown ? "A run gives no sign of life, but may still be going on." : "",
         exhausted || (job.attempts && job.attempts_used ? `${job.attempts_used} of ${count(job.attempts, "attempt")} used.` : ""),
         ...(digest.warnings ?? []),
     ].filter(Boolean);
