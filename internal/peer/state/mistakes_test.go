@@ -15,6 +15,7 @@ func TestMistakes(t *testing.T) {
 		{"a stale checksum is damage", "EarlierReleaseHasWrittenAgain", "sealed", "== latestID(tx)", "> 0"},
 		{"a voter with a damaged memo is not blank", "DamagedMemoIsDropped", "keepOnly", "markBlank(tx, damage), ", ""},
 		{"a voter with a damaged memo does not abstain", "DamagedMemoIsDropped", "keepOnly", "b.Delete(keyStop), ", ""},
+		{"any saved time is intact", "DamagedTimersAreIgnored", "readTimers", "checksum(timers, text)", "sum"},
 		{"any floor is intact", "OtherDamageIsRefused", "verify", "sums == nil ||", "true ||"},
 		{"a damaged header undoes a transaction", "DamagedHeaderIsRefused", "checkPages", "sum.Sum64() != uint64At(meta, metaSize)", "false"},
 		{"an empty file is a new one", "EmptyFileIsRefused", "openFile", `return nil, f.damaged("it is empty")`, "_, _ = f, os.Remove(f.path)"},

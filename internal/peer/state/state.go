@@ -16,6 +16,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/membership"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
@@ -39,6 +40,7 @@ type State struct {
 	kept        bool
 	promises    []algo.Promise
 	memos       []algo.LockMemo
+	timers      reservation.TimeLeft
 	blank       bool
 	damage      string
 	relisted    bool
@@ -180,6 +182,7 @@ func (s *State) begin(tx *bbolt.Tx, name algo.PeerName, at Moment) error {
 		return err
 	}
 	s.blank, s.damage = readBlank(tx)
+	s.timers = readTimers(tx)
 	if err := errors.Join(s.take(b, at), s.readMembership(b)); err != nil {
 		return err
 	}
