@@ -43,6 +43,12 @@ func TestEveryFlagReadsAlike(t *testing.T) {
 					t.Errorf("%s --%s %q is %q, want %q and %q in:\n%s", cmd.CommandPath(), f.Name, text, value, wantValue, wantMessage, stderr)
 				}
 			}
+			if f.NoOptDefVal == "" {
+				_, stderr := parse(t, path, f.Name, "--"+f.Name, "--help")
+				if !strings.Contains(stderr, "--"+f.Name+" has taken --help") && !strings.Contains(stderr, "--"+f.Name+` "--help": `) {
+					t.Errorf("%s --%s swallows a flag, and says %q", cmd.CommandPath(), f.Name, stderr)
+				}
+			}
 			switch f.Value.Type() {
 			case "duration":
 				try("10", "10s", "")
@@ -58,6 +64,21 @@ func TestEveryFlagReadsAlike(t *testing.T) {
 			}
 		})
 	})
+}
+
+func TestOwnerSwallowsNoFlag(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{
+		"acquire x --for 1m --owner --try", "acquire x --for 1m --owner -n", "acquire x --for 1m --owner -w10m", "renew x --owner --for=1m",
+		"release x --owner --wait=1s", "lock x --owner --try -- true", "hold x --owner --try",
+	} {
+		conchtest.Refuses(t, rootCommand(), line, exit.Misused, "--owner has taken -")
+	}
+	for _, flags := range []string{"--owner=--try", "--owner=--try --try", "--owner -nightly"} {
+		if _, stderr := parse(t, []string{"acquire"}, "owner", strings.Fields(flags)...); stderr != "" {
+			t.Errorf("%s: %s", flags, stderr)
+		}
+	}
 }
 
 func TestDoubtfulValues(t *testing.T) {
@@ -130,6 +151,7 @@ func TestArgumentErrors(t *testing.T) {
 		"why":                  "name a lock: conch why NAME\n",
 		"why a b":              `unexpected argument "b"; the usage is: conch why NAME`,
 		"voters replace a":     "name the new voter: conch voters replace OLD NEW",
+		"unlock x":             "conch release x --owner",
 		"note fly":             `unknown command "fly": conch note has get, rm and set`,
 		"lock x --wait":        "--wait needs a value",
 		"locks --wach":         "unknown flag: --wach; did you mean --watch?",

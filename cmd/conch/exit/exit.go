@@ -91,7 +91,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		warnValues(cmd)
-		return warnRepeated(cmd, args)
+		return checkTyped(cmd, args)
 	}
 	root.SetArgs(args)
 	root.SetIn(stdin)

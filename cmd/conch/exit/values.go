@@ -166,28 +166,6 @@ func warnValues(cmd *cobra.Command) {
 			Warn(cmd, "--%s %s", f.Name, Doubt(f))
 		case isList && (len(list.GetSlice()) == 0 || slices.Contains(list.GetSlice(), "")):
 			Warn(cmd, "--%s has an empty value; give a value, or leave it out", f.Name)
-		case isList:
-			for _, element := range list.GetSlice() {
-				warnSwallowed(cmd, f, element)
-			}
-		default:
-			warnSwallowed(cmd, f, f.Value.String())
 		}
 	})
-}
-
-// warnSwallowed warns if a flag has taken the next flag as its value.
-func warnSwallowed(cmd *cobra.Command, f *pflag.Flag, text string) {
-	if IsFlag(cmd.Flags(), text) {
-		Warn(cmd, "--%s has taken %s as its value; is its own value missing?", f.Name, text)
-	}
-}
-
-// IsFlag reports whether a flag's value is really the next flag, as after an empty variable.
-func IsFlag(flags *pflag.FlagSet, text string) bool {
-	if name, long := strings.CutPrefix(text, "--"); long {
-		name, _, _ = strings.Cut(name, "=")
-		return name == "" || flags.Lookup(name) != nil
-	}
-	return len(text) == 2 && text[0] == '-' && flags.ShorthandLookup(text[1:]) != nil
 }

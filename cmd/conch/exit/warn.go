@@ -31,8 +31,9 @@ func Ignored(cmd *cobra.Command, reason string, flags ...string) {
 	}
 }
 
-// warnRepeated warns about every value in args that a later value of the same flag replaces.
-func warnRepeated(cmd *cobra.Command, args []string) error {
+// checkTyped looks at the flags as they were typed. It finds a value that a later value of the same
+// flag replaces, and a value that is the next flag.
+func checkTyped(cmd *cobra.Command, args []string) error {
 	if cmd.DisableFlagParsing { // A shell is asking for completions.
 		return nil
 	}
@@ -46,6 +47,6 @@ func warnRepeated(cmd *cobra.Command, args []string) error {
 			Warn(cmd, "--%s %q has no effect: the flag is given again, as %q", f.Name, earlier, value)
 		}
 		seen[f.Name] = value
-		return nil
+		return checkSwallowed(cmd, f, value, args)
 	})
 }
