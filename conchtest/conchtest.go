@@ -76,7 +76,8 @@ const maxPeers = 26
 
 // New starts n peers named "a", "b", "c" and so on, and returns when all are connected
 // and ready. The cluster and its clients are closed when the test ends. To use virtual
-// time, call New inside the bubble, with the bubble's t.
+// time, call New inside the bubble, with the bubble's t. For long leases and detached locks,
+// use NewInvited instead.
 //
 // Each configure function is called once with the Config of each peer. It may set fields
 // such as TTL, Voters, Managed, Algorithm, Logger and Observer. It must leave Name, Peers,

@@ -1,10 +1,13 @@
 package conchtest_test
 
 import (
+	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
 )
 
@@ -28,6 +31,20 @@ func TestInvitedCluster(t *testing.T) {
 		}
 		if err := hold.Unlock(); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+func TestRefusedReservationNamesNewInvited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 1)
+		for _, m := range []*conch.Mutex{cluster.Peer("a").Mutex("x"), cluster.Client("a").Mutex("x")} {
+			_, leased := m.With(conch.WithLease(time.Hour)).Lock(t.Context())
+			for _, err := range []error{leased, m.Reservation("o").Acquire(t.Context(), time.Hour)} {
+				if !errors.Is(err, conch.ErrReservationsUnsupported) || !strings.Contains(err.Error(), "conchtest.NewInvited") {
+					t.Errorf("the error is %v", err)
+				}
+			}
 		}
 	})
 }

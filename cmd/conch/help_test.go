@@ -78,6 +78,9 @@ func TestOverview(t *testing.T) {
 	if lines := strings.Count(help, "\n"); lines > 40 || !strings.Contains(help, "conch help all") || strings.Contains(help, "  conch  ") {
 		t.Errorf("the help has %d lines:\n%s", lines, help)
 	}
+	if !strings.Contains(help, "\n  acquire ") || !strings.Contains(help, "\n  release ") {
+		t.Errorf("the help lacks detached locks:\n%s", help)
+	}
 	for _, args := range [][]string{nil, {"help"}, {"-h"}} {
 		if _, other, _ := runConch(t, args...); other != help {
 			t.Errorf("conch %s prints another help:\n%s", args, other)

@@ -52,6 +52,9 @@ func (p *Peer) AllowReservationsFor(ctx context.Context, by audit.Author, lease 
 		defer cancel()
 	}
 	err := p.Voters.AllowReservations(ctx, by)
+	if errors.Is(err, fault.ErrUnmanaged) && p.Env.Founder != "" {
+		err = fmt.Errorf("%w: use %s", err, p.Env.Founder)
+	}
 	if errors.Is(err, fault.ErrUnmanaged) || errors.Is(err, fault.ErrRefusedChange) {
 		return fault.Errorf(fault.ErrNoReservations, "%v", err)
 	}
