@@ -118,6 +118,7 @@ var flagCases = []flagCase{
 	{commands: "jobs forget z|note get z", args: tlsArgs, warned: tlsFlags, code: exit.False},
 	{commands: editCommands + "|jobs|note get z|backup saved|restore saved", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},
 	{commands: "unlock z --force --reason r", args: "--token 0", warned: "token", code: exit.False},
+	{commands: "status", args: "--check --can-stop", refused: "check can-stop"},
 	{commands: "voters", args: tlsArgs, warned: tlsFlags},
 	{commands: changeCommands, args: tlsArgs + " --dry-run --wait 1s --by me --reason r", warned: tlsFlags + " wait by reason", code: exit.False},
 	{commands: changeCommands + "|voters", args: "--tls-names {peer}", warned: "tls-names", refused: "tls-names"},

@@ -47,7 +47,18 @@ func TestRecipesOfDetachedLocks(t *testing.T) {
 		t.Fatalf("two machines reboot: %s", second.Printed())
 	}
 	web1.run(0, recipe(t, "boot"))
-	second.Expect("web2", "reboots")
+	second.Expect("web2", "web2 can stop: the others can grant locks without it", "reboots")
+	web1.says(exit.False, strings.Replace(reboot, "--wait 2h", "--wait 1s", 1), "by web2")
+	web2.run(0, recipe(t, "boot"))
+
+	peers[2].Kill()
+	web1.awaitStatus("web3 is down")
+	web1.says(exit.False, reboot, "cannot grant locks without web1", "web3 is down")
+	web2.run(0, "conch lock reboot --wait 1m -- true")
+	n.web(3).run(exit.NoPeer, "conch status --can-stop")
+	peers[1].Kill()
+	web1.await("! conch status")
+	web1.says(exit.Unknown, "conch status --can-stop --json", `"unknown": true`, "cannot tell")
 }
 
 func TestReservationsInALocalCluster(t *testing.T) {

@@ -1,0 +1,63 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/conchlock/conch/internal/text/words"
+)
+
+// Stop says whether a cluster can spare a peer, as conch status --can-stop does.
+type Stop struct {
+	Safe    bool   `json:"safe"`             // The others can grant locks without the peer.
+	Unknown bool   `json:"unknown"`          // The peer cannot tell.
+	Reason  string `json:"reason,omitempty"` // for people, unless Safe is set
+}
+
+// CanStop says whether the other peers can grant locks without this one. The answer reserves nothing, so
+// machines that may stop at the same time must take turns under a lock.
+func (s Status) CanStop() Stop {
+	h := s.Health
+	others := slices.DeleteFunc(slices.Clone(h.Voters), func(v Voter) bool { return v.Name == s.Name })
+	votes := slices.ContainsFunc(h.Voters, func(v Voter) bool { return v.Name == s.Name && v.Votes })
+	absent, down := absentees(others)
+	needed, brokenLink := len(h.Voters)/2+1, slices.Contains(h.Troubles, BrokenLink)
+	switch voting := len(others) - len(absent); {
+	case len(h.Voters) == 0:
+		return Stop{Unknown: true, Reason: "the peer is too old to report the health of the voters"}
+	case h.Survives > 0:
+		return Stop{Safe: true}
+	case s.Algorithm != "relay":
+		return Stop{Reason: fmt.Sprintf("the algorithm %s needs every peer", s.Algorithm)}
+	case len(others) < needed:
+		return Stop{Reason: "a cluster with fewer than three voters needs every voter. Add machines, or stop the peer when no job runs"}
+	case voting < needed:
+		// A voter that is down for this peer may be up for the others.
+		cutOff := brokenLink || len(h.Voters)-down < needed
+		return Stop{
+			Unknown: cutOff && voting+down >= needed,
+			Reason:  fmt.Sprintf("locks need %d of the %d voters, but for this peer %s", needed, len(h.Voters), words.List(absent)),
+		}
+	case !h.Majority:
+		return Stop{Reason: h.Reason}
+	case !votes && !brokenLink:
+		return Stop{Safe: true}
+	case brokenLink: // Survives says nothing about the links of a majority that this peer is no part of.
+		return Stop{Unknown: !votes || down > 0, Reason: "some members cannot reach each other; conch status names them"}
+	}
+	return Stop{Unknown: s.Store.Blank, Reason: "a voter is still copying the records of the others"}
+}
+
+// absentees describes the voters that do not vote, and counts those that are down.
+func absentees(voters []Voter) (texts []string, down int) {
+	for _, v := range voters {
+		switch {
+		case v.State == MemberDown:
+			texts = append(texts, v.Name+" is down")
+			down++
+		case !v.Votes:
+			texts = append(texts, fmt.Sprintf("%s does not vote (%s)", v.Name, v.Reason))
+		}
+	}
+	return texts, down
+}
