@@ -77,8 +77,8 @@ func (c Claim) PassesAtOnce(s Sight) bool {
 // ErrReserved means that the caller has to wait for the end of a reservation.
 var ErrReserved = fault.Errorf(fault.ErrTaken, "it is reserved: %v", fault.ErrNotAcquired)
 
-// Admit judges a caller by the reservation of the confirmed memo, which may be nil (L1). The error is
-// ErrReserved, or wraps fault.ErrNotReserved if waiting is of no use.
+// Admit judges a caller by the reservation of the confirmed memo, which may be nil (L1). The error wraps
+// ErrReserved, or fault.ErrNotReserved if waiting is of no use.
 func (c Claim) Admit(r *Reservation) error {
 	switch {
 	case c.Purpose == ToStep:
@@ -88,7 +88,16 @@ func (c Claim) Admit(r *Reservation) error {
 	case c.Purpose == ToVisit, r == nil, c.Repeats(r):
 		return nil
 	}
-	return ErrReserved
+	return r.Refusal()
+}
+
+// Refusal returns an ErrReserved that says who has reserved the lock. Whoever may take a lock may also
+// see that.
+func (r *Reservation) Refusal() error {
+	if r.Label == "" {
+		return ErrReserved
+	}
+	return fault.Errorf(ErrReserved, "it is reserved by %s: %v", r.Label, fault.ErrNotAcquired)
 }
 
 // Repeats reports whether the caller wants to begin a reservation that it already has.

@@ -33,6 +33,30 @@ func (n *Node) Park(lock string, r locker.Request) (leave func()) {
 	}
 }
 
+// WatchRemoval returns a channel that gets a value when this peer, as a voter, has stored the removal of
+// a lock's reservation. It is for the holder of the line, so a later call replaces an earlier one.
+func (n *Node) WatchRemoval(lock string) (removed <-chan struct{}, stop func()) {
+	wake := make(chan struct{}, 1)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.pollers[lock] = wake
+	return wake, func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		if n.pollers[lock] == wake {
+			delete(n.pollers, lock)
+		}
+	}
+}
+
+// wakePoller tells the caller of WatchRemoval, if there is one. n.mu is held.
+func (n *Node) wakePoller(lock string) {
+	select {
+	case n.pollers[lock] <- struct{}{}:
+	default:
+	}
+}
+
 // listWaiters adds the callers that wait for a lock to its state, in the order of this peer. n.mu is held.
 func (n *Node) listWaiters(s *LockState, most int) {
 	list := func(p *parked, line int) {

@@ -1,0 +1,42 @@
+package gate_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+)
+
+func TestWaiterAtVoterDoesNotWaitForItsPoll(t *testing.T) {
+	both(t, func(c cluster, at func(string) *conch.Mutex) {
+		const poll = ttl / 20
+		lease := conch.WithLease(time.Minute)
+		for i, options := range [][]conch.Option{nil, {lease}, nil, {lease}} {
+			holder := c.lock(at("a"), lease)
+			rival := c.rival(at("b"), options...)
+			pass(time.Duration(i+1) * poll / 5)
+			c.want(holder.Unlock(), nil)
+			c.want(c.enters(rival, poll/10).Unlock(), nil)
+		}
+	})
+}
+
+func TestTrySaysWhoHasReserved(t *testing.T) {
+	both(t, func(c cluster, at func(string) *conch.Mutex) {
+		lease := conch.WithLease(time.Minute)
+		c.lock(at("a"), lease, conch.WithLabel("the export"))
+		try := func(options ...conch.Option) {
+			c.t.Helper()
+			_, err := at("b").TryLock(c.t.Context(), options...)
+			if c.want(err, conch.ErrTaken); !strings.Contains(err.Error(), "reserved by the export") {
+				c.t.Errorf("the error does not name the owner: %v", err)
+			}
+		}
+		try()
+		try(lease)
+		c.rival(at("c"), lease) // It holds the line.
+		try()
+		try(lease)
+	})
+}
