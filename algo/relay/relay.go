@@ -5,6 +5,23 @@
 // the token keeps the lease alive. If the token is lost, the lease ends, and the next term begins
 // with higher numbers.
 //
+// # A first reading
+//
+// The report in docs/report explains the algorithm in six rules. Start at lock.step in lock.go, which
+// takes every input, and then read one function for each rule:
+//
+//	A  Request     candidate.ask  internal/holder/candidate.go
+//	B  Vote        Voter.voteFor  internal/voter/vote.go
+//	C  Break ties  Voter.inquire  internal/voter/vote.go
+//	D  Hand over   owner.pass     internal/holder/owner.go
+//	E  Renew       owner.renew    internal/holder/renew.go
+//	F  Expire      lock.expire    lock.go
+//
+// A first reader can skip all other files. They add shared locks, memos, holds that move, peers without
+// a vote and changes of the voters, or keep the books for these functions.
+//
+// # Structure
+//
 // The roles are internal packages. Each one explains its terms and invariants, and imports only
 // those below it:
 //

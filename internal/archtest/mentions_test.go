@@ -67,3 +67,21 @@ func TestMentionsBite(t *testing.T) {
 		t.Errorf("dead are %q, want %q", got, want)
 	}
 }
+
+func TestContributorsPagesNameRealFiles(t *testing.T) {
+	t.Parallel()
+	root := os.DirFS("../..")
+	pages, _ := fs.Glob(root, "docs/internals/*.md")
+	goFile := regexp.MustCompile("`((?:cmd|internal|algo|client)/[\\w/]+\\.go)`")
+	for _, page := range append(pages, "CONTRIBUTING.md") {
+		text, err := fs.ReadFile(root, page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range goFile.FindAllStringSubmatch(string(text), -1) {
+			if _, err := fs.Stat(root, m[1]); err != nil {
+				t.Errorf("%s: %v", page, err)
+			}
+		}
+	}
+}
