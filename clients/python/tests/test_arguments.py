@@ -10,7 +10,7 @@ import pytest
 from peers import until
 
 import conch
-from conch import _link
+from conch import _arguments, _link
 
 
 @pytest.mark.parametrize("wait", [-1, True])
@@ -32,8 +32,20 @@ def test_durations(cluster, connect, name):
     with peers.lock(name, wait=timedelta(seconds=30)) as hold:
         assert hold.note(wait=timedelta(seconds=30)) == b""
         assert not hold.wait(timedelta(0))
-    with pytest.raises(TypeError, match="wait='10m': give seconds or a timedelta"):
-        peers.lock(name, wait="10m")
+    with connect(cluster.addr["a"], ttl="1m").lock(name, wait="10m") as hold:
+        assert hold.conch.ttl == 60
+        assert hold.note(wait="30s") == b""
+        assert not hold.wait("1ms")
+    with pytest.raises(TypeError, match="wait=b'10m': give seconds"):
+        peers.lock(name, wait=b"10m")
+
+
+def test_durations_as_text():
+    for text, seconds in {"0": 0, "1.5": 1.5, "500ms": 0.5, "1m30s": 90, "1d.5h": 88200}.items():
+        assert _arguments.seconds("lease", text) == seconds
+    for text in "", "m", "5min", "5 m", "5M", "1m30", "1,5h", "1.2.3s", "-5m", "nan", "5m\n":
+        with pytest.raises(ValueError, match=r'lease=.*such as "500ms"'):
+            _arguments.seconds("lease", text)
 
 
 @pytest.mark.parametrize(

@@ -148,7 +148,7 @@ def test_bad_arguments(one, name, arguments, error, text):
 
 def test_schedule_is_shared_with_the_command(cluster, one, name):
     hour = (datetime.datetime.now(datetime.timezone.utc).hour - 2) % 24
-    job = {"schedule": f"0 {hour} * * *", "zone": "Etc/UTC", "grace": 90}
+    job = {"schedule": f"0 {hour} * * *", "zone": "Etc/UTC", "grace": "1m30s"}
     with one.lock(name, **job) as hold:
         assert hold.key.endswith(f"T{hour:02}:00Z/cron")
         assert hold.ask("Recall", 30)["memo"]["schedule"]["grace"] == "90s"
@@ -165,7 +165,7 @@ def test_schedule_is_shared_with_the_command(cluster, one, name):
         {"schedule": ""},
         {"schedule": "@daily", "every": "day"},
         {"schedule": "@daily", "at": "03:00"},
-        {"schedule": "@daily", "grace": "1h"},
+        {"schedule": "@daily", "grace": "1 hour"},
         {"schedule": "@daily", "grace": float("nan")},
         {"every": "day", "grace": 60},
     ],

@@ -337,7 +337,7 @@ def test_bad_input_reaches_no_peer(one, proxy, name):
             with pytest.raises(conch.LeaseLength, match="30 days"):
                 call(length)
         with pytest.raises(TypeError, match="timedelta"):
-            call("5m")
+            call(b"5m")
     for owner in "", " \n", "x" * 201, "a\0b", "a\nb", "\udc80", 17:
         for call in one.reservation, one.lock:
             with pytest.raises(TypeError if owner == 17 else ValueError, match="owner"):

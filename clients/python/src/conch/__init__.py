@@ -48,8 +48,9 @@ from ._errors import (
     TooMany,
 )
 from ._grant import Asked
+from ._history import Reserved, Run
 from ._leaders import Leader
-from ._records import Job, Jobs, Pause, Pruned
+from ._records import History, Job, Jobs, Pause, Pruned
 from ._reservation import AsyncReservation, Reservation
 from ._tls import TLS
 
@@ -65,6 +66,7 @@ __all__ = [
     "ConchError",
     "Denied",
     "Done",
+    "History",
     "Hold",
     "Job",
     "Jobs",
@@ -83,6 +85,8 @@ __all__ = [
     "Pruned",
     "Reservation",
     "ReservationsUnsupported",
+    "Reserved",
+    "Run",
     "Silent",
     "Skipped",
     "Taken",

@@ -4,13 +4,19 @@ from __future__ import annotations
 
 import datetime
 import math
+import re
 import sys
 import warnings
 from typing import Union
 
 from ._clock import now
 
-Duration = Union[float, datetime.timedelta]
+Duration = Union[float, datetime.timedelta, str]
+
+_FORMS = 'give seconds, a timedelta, or text such as "500ms", "30s", "5m", "2h" or "7d"'
+_UNITS = {"d": 86400, "h": 3600, "ms": 1e-3, "m": 60, "s": 1, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
+_NUMBER = r"[0-9]+(?:\.[0-9]*)?|\.[0-9]+"
+_PART = re.compile(f"({_NUMBER})({'|'.join(_UNITS)})")
 
 
 def warn(message: str) -> None:
@@ -25,12 +31,23 @@ def seconds(name: str, value: Duration) -> float:
     """Return the seconds of a duration."""
     if isinstance(value, datetime.timedelta):
         return value.total_seconds()
+    if isinstance(value, str):
+        return _parse(name, value)
     try:
         if math.isnan(value):
             raise ValueError(f"{name} is not a number")
     except TypeError:
-        raise TypeError(f"{name}={value!r}: give seconds or a timedelta") from None
+        raise TypeError(f"{name}={value!r}: {_FORMS}") from None
     return float(value)
+
+
+def _parse(name: str, text: str) -> float:
+    """Read a duration in the form that the flags of the command take."""
+    if re.fullmatch(_NUMBER, text):
+        return float(text)
+    if not text or _PART.sub("", text):
+        raise ValueError(f"{name}={text!r}: {_FORMS}")
+    return sum(float(count) * _UNITS[unit] for count, unit in _PART.findall(text))
 
 
 def wait_time(wait: Duration) -> float:

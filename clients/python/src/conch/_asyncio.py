@@ -19,7 +19,7 @@ from ._errors import Lost
 from ._jobs import DEFAULT_WAIT, WAIT
 from ._leaders import Leader
 from ._link import Message
-from ._records import Jobs
+from ._records import History, Jobs
 from ._reservation import AsyncReservation
 from ._tls import TLS
 
@@ -116,6 +116,10 @@ class AsyncConch(BaseConch):
         """List the jobs whose names begin with the prefix, with their states. It takes no locks."""
         return await _loop.run_async(functools.partial(_records.list_jobs, self._client, prefix))
 
+    async def history(self, name: str) -> History:
+        """List the runs of a job, as `Conch.history` does."""
+        return await _loop.run_async(functools.partial(_records.history, self._client, name))
+
     async def pause_job(
         self,
         name: str,
@@ -124,9 +128,10 @@ class AsyncConch(BaseConch):
         reason: str = "",
         token: int = 0,
         wait: Duration = WAIT,
+        no_wait: bool = False,
     ) -> bool:
         """Make every machine skip the starts of a job, as `Conch.pause_job` does."""
-        pausing = _records.pausing(self._client, name, length, reason, token, wait)
+        pausing = _records.pausing(self._client, name, length, reason, token, wait, no_wait)
         return await _loop.run_async(pausing)
 
     async def resume_job(

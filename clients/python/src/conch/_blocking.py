@@ -18,7 +18,7 @@ from ._errors import Lost
 from ._jobs import DEFAULT_WAIT, WAIT
 from ._leaders import Leader
 from ._link import Message
-from ._records import Jobs
+from ._records import History, Jobs
 from ._reservation import Reservation
 from ._tls import TLS
 
@@ -30,6 +30,8 @@ class Conch(BaseConch):
 
     Unless it is lazy, it opens a session at once, and raises NoPeer if no peer answers. Close it,
     or use it in a with statement. One that nothing refers to and that holds no lock closes itself.
+
+    Every duration is a number of seconds, a timedelta, or text such as "500ms", "5m" or "1d12h".
 
     Args:
         addr: unix:PATH or HOST:PORT. Several addresses of one cluster are given as a list, or
@@ -101,8 +103,8 @@ class Conch(BaseConch):
 
         Args:
             name: The name of the lock.
-            wait: How long to wait, in seconds or as a timedelta. The default is forever. With 0,
-                the lock is taken only if it is free.
+            wait: How long to wait. The default is forever. With 0, the lock is taken only if it
+                is free.
             label: Describes this hold to people, in place of the client's label.
             shared: Shares the lock with any number of other readers.
             slots: Makes the lock a semaphore with this many slots. All holders must agree on it.
@@ -117,15 +119,15 @@ class Conch(BaseConch):
             schedule: Like once, for the last time that this cron expression names, such as
                 "0 3 * * 1-5" or "@daily". Conch starts nothing: call lock from a scheduler.
             grace: How long after its scheduled time the job is reported as overdue, unless it
-                has succeeded or is running: seconds or a timedelta. The default is an hour.
+                has succeeded or is running. The default is an hour.
             attempts: How many runs may begin for each key, in the whole cluster: 1 to 1000. A run
                 without a result uses one up. With 1, the job runs at most once.
             rerun: Makes one extra attempt, even if the job is paused or has no attempts left.
                 Without once, every or schedule, it is for the job's latest key; see `Hold.key`.
             force: With rerun, runs the job even if its key has succeeded. If this run fails, the
                 key stays done.
-            lease: Keeps the lock and its token through an outage of almost this length: seconds
-                or a timedelta, from four times the cluster's TTL to 30 days. If the holder dies,
+            lease: Keeps the lock and its token through an outage of almost this length, such
+                as "5m": from four times the cluster's TTL to 30 days. If the holder dies,
                 others wait for the rest of the lease. The cluster's first use may take three
                 TTLs even with wait=0, and shuts out peers older than release 0.6.
             owner: Takes the lock as a step under this owner's `reservation`. A step has a token
@@ -195,6 +197,10 @@ class Conch(BaseConch):
         """List the jobs whose names begin with the prefix, with their states. It takes no locks."""
         return _loop.run(functools.partial(_records.list_jobs, self._client, prefix))
 
+    def history(self, name: str) -> History:
+        """List the runs of a job, and the scheduled times without a success. It takes no locks."""
+        return _loop.run(functools.partial(_records.history, self._client, name))
+
     def pause_job(
         self,
         name: str,
@@ -203,6 +209,7 @@ class Conch(BaseConch):
         reason: str = "",
         token: int = 0,
         wait: Duration = WAIT,
+        no_wait: bool = False,
     ) -> bool:
         """Make every machine skip the starts of a job. That replaces an earlier pause.
 
@@ -212,6 +219,7 @@ class Conch(BaseConch):
             reason: It is shown with the pause, as is the client's label.
             token: The token of the hold within which to act. Without one, the lock is taken.
             wait: How long to wait for the lock and the voters, at least a second.
+            no_wait: Returns as soon as the pause is stored, even if a run is still in progress.
 
         Returns:
             Whether the lock has a record of a run. If not, the name may be misspelled. The job is
@@ -221,7 +229,7 @@ class Conch(BaseConch):
             NotAcquired: The wait has timed out, for example because the job is running. The pause
                 is stored before that wait if it can be, and the error then says that it stands.
         """
-        return _loop.run(_records.pausing(self._client, name, length, reason, token, wait))
+        return _loop.run(_records.pausing(self._client, name, length, reason, token, wait, no_wait))
 
     def resume_job(
         self, name: str, *, reason: str = "", token: int = 0, wait: Duration = WAIT

@@ -50,7 +50,7 @@ def run_of(
     label: str,
     *,
     schedule: str | None = None,
-    grace: float | datetime.timedelta | None = None,
+    grace: Duration | None = None,
     attempts: int | None = None,
     rerun: bool = False,
     force: bool = False,
@@ -107,14 +107,15 @@ def _limit(attempts: int | None) -> int | None:
     return attempts
 
 
-def _cron_fields(schedule: str, grace: float | datetime.timedelta | None) -> Message:
+def _cron_fields(schedule: str, grace: Duration | None) -> Message:
     if not isinstance(schedule, str) or not schedule.strip():
         raise ValueError(f'schedule={schedule!r}: write a cron expression, such as "0 3 * * 1-5"')
     if grace is None:
         return {"schedule": schedule}
-    seconds = grace.total_seconds() if isinstance(grace, datetime.timedelta) else grace
-    if not isinstance(seconds, (int, float)) or not 0 <= seconds <= LONGEST:
-        raise ValueError(f"grace={grace!r}: give seconds or a timedelta, from 0 to 366 days")
+    known = isinstance(grace, (int, float, str, datetime.timedelta))
+    seconds = _arguments.seconds("grace", grace) if known else math.nan
+    if not 0 <= seconds <= LONGEST:
+        raise ValueError(f"grace={grace!r}: give a duration from 0 to 366 days")
     return {"schedule": schedule, "grace": f"{seconds:.6f}s"}
 
 

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
-from . import _arguments
+from . import _arguments, _history
 from ._arguments import Duration
 from ._calls import ask
 from ._client import OPEN_TIME, Client
 from ._clock import format_duration, parse_time
-from ._errors import refusal
+from ._errors import ConchError, refusal
+from ._history import Reserved, Run
 from ._jobs import LONGEST, WAIT
 from ._label import label_or_default
-from ._link import Message
+from ._link import Message, unknown_field
 
 _OLDEST = 100 * LONGEST
 _PRUNE_TIME = 3600.0  # A full store can have 400,000 locks.
@@ -39,7 +40,7 @@ class Pause:
 
 @dataclass(frozen=True)
 class Job:
-    """How a job is doing. `conch jobs --json` has the details of its runs.
+    """How a job is doing. `Conch.history` lists its runs.
 
     Attributes:
         name: The name of its lock.
@@ -51,6 +52,9 @@ class Job:
         attempts_used: How many have begun for the key of the latest run, unless it has succeeded.
         warning: Why the state may be wrong, such as a run that is dated in the future, or "".
         exhausted_key: The latest key of once that has failed and has no attempts left, or None.
+        success: The latest run that has succeeded, or None.
+        failure: The latest run that has failed, or None. A later run may have succeeded.
+        reservation: The reservation of its lock, as during a run with a long lease, or None.
     """
 
     name: str
@@ -61,6 +65,10 @@ class Job:
     attempts_used: int
     warning: str
     exhausted_key: str | None = None
+    # Programs compare jobs to notice a change of state, so details that keep changing do not count.
+    success: Run | None = field(default=None, compare=False)
+    failure: Run | None = field(default=None, compare=False)
+    reservation: Reserved | None = field(default=None, compare=False)
 
     @property
     def alarming(self) -> bool:
@@ -78,6 +86,24 @@ class Jobs:
     """
 
     jobs: list[Job]
+    incomplete: str
+
+
+@dataclass(frozen=True)
+class History:
+    """The runs of one job.
+
+    Attributes:
+        job: How the job is doing, or None if no job has this name.
+        runs: The last 100 successes, the latest failure, a run in progress, and the gaps between
+            them. The oldest comes first.
+        exhausted: The keys of once that have failed and have no attempts left, the oldest first.
+        incomplete: Why the latest runs may be missing, or "" if none are.
+    """
+
+    job: Job | None
+    runs: list[Run]
+    exhausted: list[str]
     incomplete: str
 
 
@@ -106,6 +132,28 @@ async def list_jobs(client: Client, prefix: str) -> Jobs:
             return Jobs(jobs, incomplete)
 
 
+async def history(client: Client, name: str) -> History:
+    """Return the runs of a job."""
+    answer = await _ask_recent(client, "ListJobs", WAIT, {"prefix": name, "history": True})
+    found = answer.get("history", {})
+    return History(
+        job=next(map(_job, answer.get("jobs", [])), None),
+        runs=[_history.entry_of(entry) for entry in found.get("runs", [])],
+        exhausted=found.get("exhausted", []),
+        incomplete=answer.get("incomplete", ""),
+    )
+
+
+async def _ask_recent(client: Client, method: str, timeout: float, fields: Message) -> Message:
+    """Make a call with fields that an older peer may refuse."""
+    try:
+        return await ask(client, "Records/" + method, timeout, **fields)
+    except ConchError as error:
+        if not (name := unknown_field(error)):
+            raise
+        raise refusal("unimplemented", f"the peer is too old for {name}, so upgrade it") from None
+
+
 def _job(job: Message) -> Job:
     if "state" not in job:  # Such a peer would show a job that is paused or hangs as healthy.
         raise refusal("unimplemented", "the peer is too old for the states of jobs, so upgrade it")
@@ -118,6 +166,9 @@ def _job(job: Message) -> Job:
         attempts_used=job.get("attemptsUsed", 0),
         warning=job.get("warning", ""),
         exhausted_key=job.get("exhaustedKey"),
+        success=_history.success_of(job),
+        failure=_history.failure_of(job),
+        reservation=_history.reservation_of(job),
     )
 
 
@@ -127,10 +178,16 @@ def _pause(pause: Message) -> Pause:
 
 
 def pausing(
-    client: Client, name: str, length: Duration | None, reason: str, token: int, wait: Duration
+    client: Client,
+    name: str,
+    length: Duration | None,
+    reason: str,
+    token: int,
+    wait: Duration,
+    no_wait: bool,
 ) -> Callable[[], Awaitable[bool]]:
     """Check the arguments of pause_job, and return its work."""
-    fields = _fields(client, name, reason, token)
+    fields = {**_fields(client, name, reason, token), "no_wait": bool(no_wait)}
     if length is not None:
         seconds = _arguments.seconds("length", length)
         if not 0.001 <= seconds <= LONGEST:  # To the peer, 0 means no end.
@@ -190,7 +247,7 @@ def _editing(
     fields = {**fields, "wait": format_duration(seconds)}
 
     async def edit() -> bool:
-        answer = await ask(client, "Records/" + method, seconds + OPEN_TIME, **fields)
+        answer = await _ask_recent(client, method, seconds + OPEN_TIME, fields)
         return bool(answer.get(result))
 
     return edit

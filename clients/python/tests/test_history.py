@@ -1,0 +1,86 @@
+"""The details of jobs and of their reservations."""
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+from test_credentials import founded
+
+import conch
+
+
+@pytest.fixture(scope="module")
+def site(binary):
+    with founded(binary, "a") as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def one(site, connect):
+    return connect(site.addr["a"])
+
+
+@pytest.fixture(params=[{}, {"lease": "5m"}, {"owner": "build-17"}], ids=["plain", "lease", "step"])
+def how(request, one, name):
+    if "owner" in request.param:
+        one.reservation(name, "build-17").acquire("5m")
+    return request.param
+
+
+def test_history(one, name, how):
+    assert one.history(name) == conch.History(None, [], [], "")
+    with one.lock(name, once="first", label="export", **how):
+        pass
+    with pytest.raises(OSError, match="full"), one.lock(name, once="second", attempts=1, **how):
+        raise OSError("disk full")
+    with one.lock(name, once="third", **how):
+        history = one.history(name)
+        [job] = one.jobs(name).jobs
+    results = [(run.key, run.result) for run in history.runs]
+    assert results == [("first", "succeeded"), ("second", "failed"), ("third", "running")]
+    assert (history.job, history.exhausted) == (job, ["second"])
+    assert [job.success, job.failure] == history.runs[:2]
+    assert (job.failure.error, job.failure.count) == ("OSError: disk full", 1)
+    assert job.success.by == "export"
+    assert job.success.at <= job.failure.at
+    assert bool(job.reservation) == bool(how)
+    if how:
+        length = job.reservation.until - job.reservation.renewed
+        assert timedelta(minutes=4) < length < timedelta(minutes=6)
+
+
+def test_a_pause_that_does_not_wait(site, one, name, how):
+    async def pause():
+        async with conch.AsyncConch(site.addr["a"]) as client:
+            assert await client.pause_job(name, "2h", no_wait=True)
+            return (await client.history(name)).job.pause
+
+    with one.lock(name, once="first", **how) as hold:
+        assert one.pause_job(name, no_wait=True)
+        stored = asyncio.run(pause())
+        assert stored.until - stored.since == timedelta(hours=2)
+        hold.check()
+    with pytest.raises(conch.Paused):
+        one.lock(name, once="second", **how)
+
+
+def test_a_peer_that_is_too_old(site, connect, name, monkeypatch):
+    async def refuse(_client, _method, _timeout, **fields):
+        [field] = {"history", "no_wait"} & fields.keys()
+        raise conch._errors.refusal("invalid_argument", f'unknown field "{field}"')
+
+    client = connect(site.addr["a"])
+    monkeypatch.setattr(conch._records, "ask", refuse)
+    with pytest.raises(conch.ConchError, match="too old for history"):
+        client.history(name)
+    with pytest.raises(conch.ConchError, match="too old for no_wait"):
+        client.pause_job(name, no_wait=True)
+
+
+def test_a_try_says_who_has_reserved_the_lock(one, name):
+    one.reservation(name, "build-17").acquire("5m")
+    for lease in None, "5m":
+        with pytest.raises(conch.Taken, match="reserved by build-17"):
+            one.lock(name, wait=0, lease=lease)
+    with pytest.raises(conch.Taken, match="reserved by build-17"):
+        one.reservation(name).acquire("5m", wait=0)
