@@ -143,9 +143,13 @@ func (a *assignment) algorithms() {
 }
 
 func ruleList(p *primer.Primer) document.List {
-	list := document.List{Ordered: true}
-	for _, rule := range p.Rules {
-		list.Items = append(list.Items, item(bold(rule.Name+"."), " ", rule.Text))
+	list := document.List{Ordered: true, Letters: p.Functions != nil}
+	for i, rule := range p.Rules {
+		text := say(bold(rule.Name+"."), " ", rule.Text)
+		if p.Functions != nil {
+			text = append(text, say(" In the code: ", mono(p.Functions[i]), ".")...)
+		}
+		list.Items = append(list.Items, item(text))
 	}
 	return list
 }

@@ -102,7 +102,7 @@ func TestAssignmentOfEachAlgorithm(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, k := range r.lock.kinds {
-			if p.RuleOf(k.name) == 0 {
+			if p.RuleOf(k.name) == "" {
 				t.Errorf("%s: no rule explains the message %s", name, k.name)
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/conchlock/conch/internal/lab/check"
@@ -228,10 +227,7 @@ func ruleOf(a *Algorithm, e *trace.Event) string {
 	if a == nil || e.Kind != trace.Send {
 		return ""
 	}
-	if n := a.Primer.RuleOf(e.Message.Kind); n > 0 {
-		return strconv.Itoa(n)
-	}
-	return ""
+	return a.Primer.RuleOf(e.Message.Kind)
 }
 
 // diagram draws a part of a run in a single picture. If that does not hold all of it, the

@@ -220,7 +220,9 @@ func (c *composer) list(l List, depth int) {
 	labels, widest := make([]line, len(l.Items)), 0.0
 	for i := range labels {
 		label := [3]string{"•", "◦", "–"}[depth%3]
-		if l.Ordered {
+		if l.Ordered && l.Letters {
+			label = string(rune('A'+i)) + "."
+		} else if l.Ordered {
 			label = strconv.Itoa(i+max(l.Start, 1)) + "."
 		}
 		labels[i] = c.breaker(Words(label), bodyStyle).lines(c.wide)[0]

@@ -55,7 +55,8 @@ const (
 // List is a list of items, each with its blocks.
 type List struct {
 	Ordered bool
-	Start   int // the number of the first item, if they are ordered; 0 is 1
+	Letters bool // An ordered list of up to 26 items counts A, B, C.
+	Start   int  // the number of the first item, if they are ordered; 0 is 1
 	Items   [][]Block
 }
 

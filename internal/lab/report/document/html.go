@@ -134,7 +134,9 @@ func (h *hypertext) list(d *Document, l List) {
 	tag, start := "ul", ""
 	if l.Ordered {
 		tag = "ol"
-		if l.Start != 0 {
+		if l.Letters {
+			start = ` type="A"`
+		} else if l.Start != 0 {
 			start = ` start="` + strconv.Itoa(l.Start) + `"`
 		}
 	}

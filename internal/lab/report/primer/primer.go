@@ -4,6 +4,7 @@ package primer
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -18,6 +19,9 @@ type Primer struct {
 	Logs   string // Logs explains what the logs show beyond the rules. It may be empty.
 	Source string // Source names the literature.
 	Code   string // Code is the directory of the implementation.
+	// Functions names the function that carries out each rule. It is set if the code numbers a longer list
+	// of rules, and the rules of the primer then have letters.
+	Functions []string
 	// Voting is nil unless a peer enters with the votes of a majority.
 	Voting *Voting
 }
@@ -53,8 +57,14 @@ func Of(name string) *Primer {
 	return p
 }
 
-// RuleOf returns the number of the rule that explains a kind of message, counted
-// from 1, or 0 if no rule does.
-func (p *Primer) RuleOf(kind string) int {
-	return 1 + slices.IndexFunc(p.Rules, func(r Rule) bool { return slices.Contains(r.Sends, kind) })
+// RuleOf returns the number or letter of the rule that explains a kind of message, or "" if no rule does.
+func (p *Primer) RuleOf(kind string) string {
+	i := slices.IndexFunc(p.Rules, func(r Rule) bool { return slices.Contains(r.Sends, kind) })
+	switch {
+	case i < 0:
+		return ""
+	case p.Functions != nil:
+		return string(rune('A' + i))
+	}
+	return strconv.Itoa(i + 1)
 }

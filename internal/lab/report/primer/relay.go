@@ -23,19 +23,20 @@ func relay() *Primer {
 				"each side uses its own clock. A voter that restarts after a crash does not vote for the length of one lease, " +
 				"since it may have forgotten a vote. With Serf, new voters wait that long, too.", nil},
 		},
+		Functions: []string{"candidate.ask", "Voter.voteFor", "Voter.inquire", "owner.pass", "owner.renew", "lock.expire"},
 		Safe: "Suppose that two peers are inside at the same time. Each has a token with a valid lease. Within one term " +
 			"there is only one token, because the winner creates it once and a peer that sends it no longer has it " +
-			"(rules 2 and 4). So the tokens belong to different terms, and each term has the votes of a majority. Any two " +
-			"majorities share a voter, and that voter would support two terms at once, which rule 2 forbids. Expiry opens " +
+			"(rules B and D). So the tokens belong to different terms, and each term has the votes of a majority. Any two " +
+			"majorities share a voter, and that voter would support two terms at once, which rule B forbids. Expiry opens " +
 			"no gap: the holder counts its lease from the moment it asked, and the voter from the later moment at which it " +
 			"answered, so the holder stops first. The repository has a machine-checked proof of this for a model of the " +
 			"protocol and any number of peers, in proof/.",
 		Live: "A request reaches every peer, and moves that peer's Lamport clock past its stamp. So only finitely many " +
 			"requests are older, and in time it is the oldest. If the token exists, its holder passes it to the oldest " +
-			"request on leaving (rule 4). If the token was destroyed or lost, the votes become free (rules 5 and 6), and " +
-			"the oldest request collects all of them (rules 2 and 3). In both cases the peer enters.",
+			"request on leaving (rule D). If the token was destroyed or lost, the votes become free (rules E and F), and " +
+			"the oldest request collects all of them (rules B and C). In both cases the peer enters.",
 		Crash: "No peer is told of the crash, and a dead peer looks just like a slow one. So the others wait until the " +
-			"votes that they lent have expired (rule 6), and then elect the oldest request (rule 2). The new term skips " +
+			"votes that they lent have expired (rule F), and then elect the oldest request (rule B). The new term skips " +
 			"every fencing number that the old one could have used. If the old holder was only paused and writes later, " +
 			"the resource can recognize its smaller number and refuse the write.",
 		Limits: "Safety assumes that the peers' clocks run at nearly the same rate (within 0.1 % by default); what they show " +
@@ -43,7 +44,7 @@ func relay() *Primer {
 			"voters, and that a round trip takes less than a quarter of a lease. Three voters tolerate one crash, and five " +
 			"tolerate two. Without a majority nobody enters, and safety still holds.",
 		Logs: "With NEWBORN, the peers of a new cluster tell each other that none of them has voted before, so that they " +
-			"need not wait (rule 6). A waiting peer repeats its REQUEST, in case a voter has restarted.",
+			"need not wait (rule F). A waiting peer repeats its REQUEST, in case a voter has restarted.",
 		Source: "The combination is Conch's own. The token is from Suzuki and Kasami (1985), votes that can be recalled " +
 			"from Maekawa (1985), leases from Gray and Cheriton (1989), and stamps from Lamport (1978). " +
 			"Further rules, which are left out here, let readers share a lock.",
