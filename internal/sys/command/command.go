@@ -30,7 +30,8 @@
 // It is no ancestor of the job, as the shell has started us and not the keeper. So
 // on Linux it notes the job's processes twice a second, and ends them with their sessions
 // and descendants. It finds younger ones by the command's group and by a variable in the
-// environment. Elsewhere it kills the group.
+// environment. That search is slow on a large machine, so the group and the noted processes
+// are killed before it. Elsewhere the keeper kills only the group.
 //
 // Both can only be stopped or killed together on purpose, or with the command: by a
 // service manager, which then kills the whole cgroup, or when the machine sleeps. If
@@ -53,6 +54,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -81,6 +83,9 @@ type Spec struct {
 	// CommandOnly has Run return when the command has ended by itself: what it has left
 	// in the background goes on without the hold.
 	CommandOnly bool
+	// SignalGroup passes signals on to the command's whole group at once. Otherwise, on Linux,
+	// a program that handles SIGTERM, SIGUSR1 or SIGUSR2 is left to tell its children.
+	SignalGroup bool
 	// Service says that what the command has left in the background is of no use once the
 	// command has failed, and is ended then. After exit code 0 it may be a daemon, and is
 	// waited for. CommandOnly takes precedence.
@@ -165,10 +170,19 @@ type Result struct {
 // Process is one that the command has started.
 type Process struct {
 	PID  int
-	Name string
+	Name string // chosen by the process, so it may have any bytes; empty if the system hides it
 }
 
-func (p Process) String() string { return fmt.Sprintf("%s (%d)", p.Name, p.PID) }
+// String describes the process in one line of printable text.
+func (p Process) String() string {
+	switch {
+	case p.Name == "":
+		return fmt.Sprintf("PID %d (name not visible)", p.PID)
+	case strconv.Quote(p.Name) != `"`+p.Name+`"`:
+		return fmt.Sprintf("%q (%d)", p.Name, p.PID)
+	}
+	return fmt.Sprintf("%s (%d)", p.Name, p.PID)
+}
 
 // some names the first few of the processes.
 func some(list []Process) string {

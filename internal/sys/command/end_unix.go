@@ -108,8 +108,13 @@ func (r *runner) attend(now time.Time) time.Time {
 	}
 	if !r.warnAt.IsZero() && !now.Before(r.warnAt) {
 		r.warnAt = time.Time{}
-		if left := r.spec.awaited(r.tree.survey()); len(left) > 0 {
+		switch left := r.spec.awaited(r.tree.survey()); {
+		case len(left) > 0:
 			r.warn(r.spec.waitingFor(names(left)))
+		case r.sawNobody:
+			r.warn(r.spec.waitingFor("processes that are not visible"))
+		default: // The last one may have ended just now.
+			r.sawNobody, r.warnAt = true, now.Add(leftQuiet)
 		}
 	}
 	return r.warnAt

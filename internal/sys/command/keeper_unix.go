@@ -36,8 +36,9 @@ type job struct {
 	Group  int    // the command's; 0: nobody is in it, and the number may become somebody else's
 	Until  int64  // when to kill everybody, by monotonic; 0: not by time
 
-	Session   int  // the runner's, which has other processes than the job's
-	OnlyChild bool // The runner had no children before the command, so every orphan that it adopts is the job's.
+	Started   uint64 // the command's, as in process
+	Session   int    // the runner's, which has other processes than the job's
+	OnlyChild bool   // The runner had no children before the command, so every orphan that it adopts is the job's.
 }
 
 // monotonic reads a clock that is the same for all processes, in nanoseconds.
@@ -164,9 +165,13 @@ func Keep() error {
 	signal.Ignore(unix.SIGPIPE)                                         // A runner that is gone reads no report.
 	var j job
 	var nextLook time.Time
+	var groupGone bool // A stopped runner cannot say so, and the number may become somebody else's.
 	seen := tracker{self: os.Getpid()}
 	buf := make([]byte, 4096)
 	for rest := []byte(nil); ; {
+		if groupGone = groupGone || j.Group != 0 && unix.Kill(-j.Group, 0) == unix.ESRCH; groupGone {
+			j.Group = 0
+		}
 		if j.Name != "" && !time.Now().Before(nextLook) {
 			if j.wait(monotonic()) > lookEvery/10 { // A look must not delay the end.
 				seen.note(j)
@@ -211,11 +216,9 @@ func (j job) end(seen tracker, gone bool) {
 	if j.Name == "" {
 		return // nothing was begun
 	}
-	killed, reported := make(map[int]bool), false
-	for quiet := 0; quiet < 20; time.Sleep(time.Millisecond) {
-		parent := os.Getppid()
-		quiet++
-		for _, p := range seen.survey(j, parent) {
+	killed, reported, quiet := make(map[int]bool), false, 0
+	kill := func(list []process) {
+		for _, p := range list {
 			if !killed[p.pid] {
 				quiet = 0
 			}
@@ -226,6 +229,12 @@ func (j job) end(seen tracker, gone bool) {
 			killed[p.pid] = true
 			unix.Kill(p.pid, unix.SIGKILL)
 		}
+	}
+	seen.killKnown(&j, gone, kill)
+	for ; quiet < 20; time.Sleep(time.Millisecond) {
+		parent := os.Getppid()
+		quiet++
+		kill(seen.survey(j, parent))
 		// A runner that dies loses its files first and then its children, us among
 		// them. Whatever was in between is found at the new parent.
 		if os.Getppid() != parent || gone && parent == j.Runner {

@@ -6,10 +6,12 @@ import (
 	"os/exec"
 	"os/signal"
 	"slices"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/system"
 )
 
@@ -59,6 +61,38 @@ func TestWorkersAreTerminatedLater(t *testing.T) {
 	r.signal(unix.SIGTERM)
 	dies(t, worker)
 	r.signal(unix.SIGWINCH)
+	r.wait()
+}
+
+func TestSignalGroup(t *testing.T) {
+	t.Parallel()
+	for _, s := range []unix.Signal{unix.SIGTERM, unix.SIGUSR1} {
+		r := startRun(t, []string{"COMMAND_KILL_AFTER=1h", "COMMAND_SIGNAL_GROUP=yes"}, "env", "COMMAND_ROLE=manager", executablePath(t))
+		worker := r.pid()
+		r.signal(s)
+		r.expect(1, s.String())
+		dies(t, worker)
+		r.signal(unix.SIGWINCH)
+		r.wait()
+	}
+}
+
+// The program gets one SIGTERM, from its wrapper. It goes on, so the user hears of the flag.
+func TestStopWithoutEffect(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	r := startRun(t, []string{"COMMAND_KILL_AFTER=50ms"}, "env", "COMMAND_ROLE=manager", "timeout", "--foreground", "1h", executablePath(t))
+	worker := r.pid()
+	r.signal(unix.SIGTERM)
+	r.expect(1, unix.SIGTERM.String())
+	dies(t, worker)
+	if got := r.warning(); !strings.HasSuffix(got, "use --signal-group") {
+		t.Errorf("the warning is %q", got)
+	}
+	r.signal(unix.SIGWINCH)
+	if again, _ := r.out.ReadString('\n'); again != "" {
+		t.Errorf("the program has got another signal: %s", again)
+	}
 	r.wait()
 }
 
@@ -118,7 +152,7 @@ func TestRecipients(t *testing.T) {
 		for i := range c.chain {
 			c.chain[i].pid, c.chain[i].parent = i+1, i
 		}
-		direct, workers := recipients(c.chain, 0, c.signal, func(p process) string { return p.name })
+		direct, workers := newAudience(c.chain, 0, c.signal, func(p process) string { return p.name }).recipients()
 		if !slices.Equal(pids(direct), c.direct) || !slices.Equal(pids(workers), c.workers) {
 			t.Errorf("%s: %v get the signal and %v do not; want %v and %v", name, pids(direct), pids(workers), c.direct, c.workers)
 		}

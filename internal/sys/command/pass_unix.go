@@ -3,33 +3,32 @@
 package command
 
 import (
-	"maps"
-	"slices"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// termination tracks the latest SIGTERM that was passed on. Each process gets that signal only once,
-// because many programs abort at a second one.
-type termination struct {
-	sent    map[identity]bool
-	workers map[identity]bool // processes that get the signal later
-	due     time.Time         // when they get it at the latest; zero if there are none
+// leastStopTime is how long a command may at least take to end after the delayed SIGTERM, before
+// the user is told that the stop has had no effect.
+const leastStopTime = 2 * time.Second
+
+func (r *runner) audience(s syscall.Signal) audience {
+	return newAudience(r.tree.survey(), r.group, s, process.program)
 }
 
-// pass passes a signal on to the command's group, except to workers: see recipients.
+// pass passes a signal on to the command's group, except to the processes that recipients spares.
 func (r *runner) pass(s syscall.Signal) {
 	if r.groupGone || s != unix.SIGTERM && s != unix.SIGUSR1 && s != unix.SIGUSR2 {
 		r.send(s)
 		return
 	}
-	direct, workers := recipients(r.tree.survey(), r.group, s, process.program)
-	if r.exited {
-		direct, workers = append(direct, workers...), nil
+	a := r.audience(s)
+	direct, spared := a.recipients()
+	if r.exited || r.spec.SignalGroup {
+		direct, spared = append(direct, spared...), nil
 	}
-	if len(workers) == 0 {
+	if len(spared) == 0 {
 		r.send(s) // No fork slips past a signal to the group.
 	} else {
 		for _, p := range direct {
@@ -37,41 +36,46 @@ func (r *runner) pass(s syscall.Signal) {
 		}
 	}
 	if s == unix.SIGTERM {
-		r.term.sent, r.term.workers = identities(direct), identities(workers)
-		if len(workers) > 0 && r.term.due.IsZero() {
-			r.term.due = time.Now().Add(r.spec.KillAfter)
+		r.term = newTermination(a, direct, spared)
+		if len(spared) > 0 && r.termDue.IsZero() {
+			r.termDue = time.Now().Add(r.spec.KillAfter)
 		}
 	}
 }
 
-// terminateWorkers sends the SIGTERM that pass has put off, if it is due or the command has ended.
-func (r *runner) terminateWorkers(now time.Time) {
-	if r.term.due.IsZero() || now.Before(r.term.due) && !r.exited {
-		return
+// terminateSpared sends the SIGTERM that pass has put off, if it is due or the command has ended.
+// It warns if the command goes on although no further signal will come.
+func (r *runner) terminateSpared(now time.Time) {
+	ending := r.termed || r.result.TimedOut // Every process has had SIGTERM for that.
+	if !r.termDue.IsZero() && (!now.Before(r.termDue) || r.exited) {
+		r.termDue, r.adviseAt = time.Time{}, now
+		if !ending && r.terminate(r.term.overdue(r.audience(unix.SIGTERM))) || r.spec.KillAfter < leastStopTime {
+			r.adviseAt = now.Add(max(r.spec.KillAfter, leastStopTime))
+		}
 	}
-	r.term.due = time.Time{}
-	if r.termed || r.result.TimedOut { // Every process has had SIGTERM for that.
-		return
+	if !r.adviseAt.IsZero() && !now.Before(r.adviseAt) {
+		r.adviseAt = time.Time{}
+		if !ending && !r.exited {
+			r.warn("the command is still running after SIGTERM. If it does not stop its own children, use --signal-group")
+		}
 	}
-	workers := family(r.tree.survey(), func(p process) bool { return r.term.workers[p.identity()] })
-	r.terminate(slices.DeleteFunc(workers, func(p process) bool { return p.group != r.group }))
 }
 
 // terminateRest sends SIGTERM to all processes of the job that have not had it.
 func (r *runner) terminateRest() {
-	left := r.tree.survey()
-	if slices.ContainsFunc(left, func(p process) bool { return p.pid > 0 && r.term.sent[p.identity()] }) {
-		r.terminate(left)
+	left := r.audience(unix.SIGTERM)
+	if untold := r.term.untold(left); len(untold) < len(left.job) {
+		r.terminate(untold)
 	} else {
 		r.sendAll(unix.SIGTERM)
 	}
 }
 
-func (r *runner) terminate(list []process) {
+// terminate sends SIGTERM to the processes, and reports whether there were any.
+func (r *runner) terminate(list []process) bool {
 	for _, p := range list {
-		if !r.term.sent[p.identity()] {
-			_ = unix.Kill(p.pid, unix.SIGTERM) // It may have ended just now.
-		}
+		_ = unix.Kill(p.pid, unix.SIGTERM) // It may have ended just now.
+		r.term.sent[p.identity()] = true
 	}
-	maps.Copy(r.term.sent, identities(list))
+	return len(list) > 0
 }

@@ -11,16 +11,17 @@ import (
 
 // This file has the decisions about a job's processes, as pure functions over lists.
 
-// process is one of the machine's processes. On macOS and the BSDs it stands for a whole group, and
-// its pid is negative.
+// process is one of the machine's processes. With a negative pid it stands for a whole group, as it
+// always does on macOS and the BSDs.
 type process struct {
 	pid, parent, group, session int
 	thread                      int    // a thread that lives, unless the process is dead
 	started                     uint64 // in ticks since the boot; 0 if unknown
-	handlers                    uint64 // has bit n-1 for signal n
+	handlers, blocked           uint64 // have bit n-1 for signal n
 	name                        string
 	stopped, dead               bool
 	forked                      bool // It has not called exec since its fork.
+	hidden                      bool // /proc does not show the process, so its name, start and handlers are unknown.
 }
 
 // identity distinguishes a process from later ones with the same number.
@@ -32,6 +33,8 @@ type identity struct {
 func (p process) identity() identity { return identity{p.pid, p.started} }
 
 func (p process) handles(s syscall.Signal) bool { return p.handlers>>(s-1)&1 != 0 }
+
+func (p process) blocks(s syscall.Signal) bool { return p.blocked>>(s-1)&1 != 0 }
 
 func identities(list []process) map[identity]bool {
 	set := make(map[identity]bool, len(list))
@@ -82,32 +85,4 @@ func (s Spec) awaited(job []process) []process {
 		return job
 	}
 	return slices.DeleteFunc(slices.Clone(job), process.onlyKeepsKeys)
-}
-
-// mayBeShell reports whether a program is a shell, or is unknown.
-func mayBeShell(program string) bool {
-	name, _, _ := strings.Cut(strings.TrimPrefix(program, "bsd-"), "-") // as in bsd-csh and zsh-5.9
-	return name == "" || slices.Contains([]string{"sh", "ash", "dash", "bash", "ksh", "ksh93", "mksh", "yash", "zsh", "csh", "tcsh", "fish", "busybox"}, name)
-}
-
-// recipients divides a process group into those that get SIGTERM, SIGUSR1 or SIGUSR2 now, and the
-// workers of a program that handles the signal, which is left to tell them. A shell is no such
-// program, because its trap waits for its foreground child. Only SIGTERM is kept from a worker that
-// has a handler of its own.
-//
-// In job, parents come before their children.
-func recipients(job []process, group int, s syscall.Signal, program func(process) string) (direct, workers []process) {
-	managed := make(map[int]bool) // processes whose children are workers
-	for _, p := range job {
-		traps := p.handles(s) && mayBeShell(program(p))
-		managed[p.pid] = !traps && (managed[p.parent] || p.handles(s) && p.group == group)
-		switch {
-		case p.group != group:
-		case managed[p.parent] && !traps && (s == syscall.SIGTERM || !p.handles(s)):
-			workers = append(workers, p)
-		default:
-			direct = append(direct, p)
-		}
-	}
-	return direct, workers
 }

@@ -42,6 +42,8 @@ func TestMain(m *testing.M) {
 		os.Exit(roleEcho(role == "echo"))
 	case "manager":
 		os.Exit(roleManager())
+	case "hide":
+		os.Exit(roleHide())
 	case "":
 		os.Exit(pulse.Main(m))
 	default:
@@ -171,6 +173,7 @@ func roleRun() int {
 		}
 	}
 	spec := Spec{Args: os.Args[1:], Shell: os.Getenv("COMMAND_SHELL") != "", CommandOnly: os.Getenv("COMMAND_ONLY") != "", KillAfter: after, Keeper: []string{"keeper"}}
+	spec.SignalGroup = os.Getenv("COMMAND_SIGNAL_GROUP") != ""
 	if os.Getenv("COMMAND_EARLY") != "" {
 		spec.Listening = interruptSelf
 	}

@@ -50,7 +50,10 @@ type runner struct {
 	limit     time.Time      // when the lease of a stopped command ends that we did not stop with; zero: there is none
 	frozen    []int          // who was stopped outside of the group
 
-	term      termination
+	term     termination
+	termDue  time.Time // when the spared processes get SIGTERM at the latest; zero if there are none
+	adviseAt time.Time // when to say that SIGTERM has had no effect; zero: not, or done
+
 	exitedAt  time.Time
 	termed    bool                    // SIGTERM was sent because of the hold
 	told      bool                    // our user wants an end: SIGTERM, SIGHUP or the end of the context
@@ -60,6 +63,7 @@ type runner struct {
 	killedAt  time.Time               // when the first SIGKILL was sent
 	killed    map[int]bool            // who was sent one
 	passed    map[syscall.Signal]bool // signals that were sent to us
+	sawNobody bool                    // A survey has found none of the processes that are waited for.
 	saidStuck bool                    // the user knows who cannot be killed
 	forfeited bool                    // the hold ended while the command was stopped
 }
@@ -190,7 +194,7 @@ func (r *runner) start(c *Command, env []string) *StartError {
 		r.group = r.tty.group
 		return nil
 	}
-	r.tree.group = pid
+	r.tree.group, r.keeper.job.Started = pid, startOf(pid)
 	r.keeper.job.Group, r.keeper.again = pid, time.Time{}
 	return nil
 }
@@ -238,7 +242,7 @@ func (r *runner) loop(ctx context.Context) {
 			r.result.Lost = true
 			r.warn("the command was killed, because this process was stopped until the lease ended")
 		}
-		r.terminateWorkers(time.Now())
+		r.terminateSpared(time.Now())
 		if over || r.leaves() {
 			return
 		}
@@ -251,7 +255,7 @@ func (r *runner) loop(ctx context.Context) {
 		}
 		now := time.Now()
 		wake := earlier(earlier(r.enforce(now), r.limitTime(now)), r.inform(now))
-		wake = earlier(wake, r.term.due)
+		wake = earlier(wake, earlier(r.termDue, r.adviseAt))
 		if r.exited {
 			// No signal says that a process has become an agent, or that an agent's child has ended.
 			agents := now.Add(min(max(now.Sub(r.exitedAt), leftQuiet), time.Minute))

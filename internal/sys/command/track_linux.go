@@ -1,7 +1,6 @@
 package command
 
 import (
-	"os"
 	"slices"
 	"strconv"
 )
@@ -10,26 +9,86 @@ import (
 // Nothing then connects the job with a process that has its own group and environment, as under
 // su -, unless the keeper has seen that process or another one in its session.
 type tracker struct {
-	self   int       // the keeper
-	known  []process // the job at the last look
-	ending bool      // Looks follow each other at once, and the keeper kills what they find.
+	self    int       // the keeper
+	known   []process // the job at the last look
+	handles handles   // of the hidden ones among them
+	ending  bool      // Looks follow each other at once, and the keeper kills what they find.
 }
 
 // note looks at the job while it runs.
-func (t *tracker) note(j job) {
-	t.known = t.members(j, descendants(append(pids(t.known), j.Runner)), j.has)
+func (t *tracker) note(j job) { t.update(j, descendants(t.roots(j))) }
+
+func (t *tracker) roots(j job) []int { return append(pids(t.known), j.Runner) }
+
+// update finds the job's members in a list of processes, and remembers them.
+func (t *tracker) update(j job, all []process) {
+	t.handles.dropEnded()
+	t.known = t.members(j, all, j.has)
+	t.handles.addHidden(t.known)
+}
+
+// killKnown kills the command's group, the known processes and their descendants. It reads only the
+// job's own processes, because a survey of a large machine can outlast the lease. It clears j.Group
+// if that number has become somebody else's. Gone says that the runner is.
+func (t *tracker) killKnown(j *job, gone bool, kill func([]process)) {
+	if !gone && j.keepsOrphans() {
+		kill([]process{{pid: -j.Group}})
+	}
+	// In other cases, a parent may be the only link to its children, so they are noted before the kill.
+	group := groupMembers(j.Group)
+	if j.isOtherGroup(group) {
+		j.Group, group = 0, nil
+	}
+	t.known = slices.Concat(t.known, group)
+	t.handles.addHidden(group)
+	t.note(*j)
+	t.ending = true
+	found := living(slices.Clone(t.known))
+	if j.Group != 0 && (gone || len(found) > 0) { // A job that has ended by itself must not be reported as killed.
+		kill([]process{{pid: -j.Group}})
+	}
+	kill(append(j.hiddenGroups(t.known), found...))
+}
+
+// keepsOrphans reports whether the command runs as the leader of its group, under a runner whose
+// orphans are all known to be the job's.
+func (j job) keepsOrphans() bool {
+	if !j.OnlyChild || !canAdopt() || !slices.Contains(childrenOf("/proc/"+strconv.Itoa(j.Runner)), j.Group) {
+		return false
+	}
+	command, ok := lookUp(j.Group)
+	return ok && !command.dead
+}
+
+// isOtherGroup reports whether the members of the group with the job's number show that the number
+// was used again. It is a pure function.
+func (j job) isOtherGroup(members []process) bool {
+	return slices.ContainsFunc(members, func(p process) bool {
+		return p.session != j.Session || p.pid == j.Group && startsDiffer(p.started, j.Started)
+	})
+}
+
+// hiddenGroups returns the groups of hidden members, as far as the job has made these groups. Nothing
+// else leads to the children of a hidden process. It is a pure function.
+func (j job) hiddenGroups(members []process) (groups []process) {
+	leaders := pids(members)
+	for _, p := range members {
+		if p.hidden && !p.dead && p.group > 1 && (p.session != j.Session || slices.Contains(leaders, p.group)) {
+			groups = append(groups, process{pid: -p.group})
+		}
+	}
+	return groups
 }
 
 // survey returns the living processes of a job that is being ended. Besides the members, these are
 // the keeper's siblings that have the job's group or environment, and their descendants.
 func (t *tracker) survey(j job, parent int) []process {
-	all, anyParent := processes(), !canAdopt()
-	t.known = t.members(j, all, j.has)
-	t.ending = true
+	all, anyParent := processesWithHidden(t.roots(j)...), !canAdopt()
+	t.update(j, all)
 	known := identities(t.known)
-	return living(family(all, func(p process) bool {
+	return append(j.hiddenGroups(t.known), living(family(all, func(p process) bool {
 		return known[p.identity()] || (p.parent == parent || anyParent) && p.pid != t.self && j.has(p)
-	}))
+	}))...)
 }
 
 // members returns the processes that are certain to descend from the command. It is a pure function.
@@ -41,7 +100,8 @@ func (t *tracker) members(j job, all []process, marked func(process) bool) []pro
 	known := identities(t.known)
 	runnerLives := slices.ContainsFunc(all, func(p process) bool { return p.pid == t.self && p.parent == j.Runner })
 	proven := family(all, func(p process) bool {
-		return p.started != 0 && known[p.identity()] ||
+		_, hasHandle := t.handles[p.pid]
+		return hasHandle || p.started != 0 && known[p.identity()] ||
 			runnerLives && p.parent == j.Runner && p.pid != t.self && (j.OnlyChild || marked(p))
 	})
 	sessions := make(map[int]bool)
@@ -60,24 +120,4 @@ func (t *tracker) members(j job, all []process, marked func(process) bool) []pro
 	delete(sessions, -1) // /proc shows this session for every process that is being reaped.
 	isProven := identities(proven)
 	return family(all, func(p process) bool { return isProven[p.identity()] || sessions[p.session] })
-}
-
-// descendants returns at least the given processes and their descendants. It reads all of /proc only
-// if the kernel has no lists of children.
-func descendants(queue []int) (found []process) {
-	if _, err := os.Stat("/proc/thread-self/children"); err != nil {
-		return processes()
-	}
-	seen, buf := make(map[int]bool), make([]byte, statSize)
-	for ; len(queue) > 0; queue = queue[1:] {
-		if seen[queue[0]] {
-			continue
-		}
-		seen[queue[0]] = true
-		dir := "/proc/" + strconv.Itoa(queue[0])
-		if p, ok := readStat(dir+"/stat", buf); ok {
-			found, queue = append(found, p.withThread(buf)), append(queue, childrenOf(dir)...)
-		}
-	}
-	return found
 }

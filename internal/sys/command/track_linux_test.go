@@ -1,8 +1,11 @@
 package command
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
 	"slices"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -56,6 +59,52 @@ func TestMembers(t *testing.T) {
 			t.Errorf("%s: the members are %v, want %v", name, got, c.want)
 		}
 	}
+}
+
+func TestJobHasItsGroup(t *testing.T) {
+	if j := (job{Group: 7}); !j.has(process{group: 7}) || j.has(process{group: 8}) || (job{}).has(process{}) {
+		t.Error("a process without an environment must belong to the job of its group, and to no other")
+	}
+}
+
+// Before any survey, the keeper kills the group and what only a parent in the group leads to. It kills
+// nothing if the group's number has been used again.
+func TestKillKnown(t *testing.T) {
+	t.Parallel()
+	out, in := pipe(t)
+	leader := exec.Command("sh", "-c", `(sh -c 'setsid sh -c "echo \$\$; exec sleep 1000" & wait' &); exec sleep 1000`)
+	leader.Stdout, leader.Env, leader.SysProcAttr = in, append(os.Environ(), mark(t)), &syscall.SysProcAttr{Setsid: true}
+	if err := leader.Start(); err != nil {
+		t.Fatal(err)
+	}
+	var daemon int
+	if _, err := fmt.Fscan(out, &daemon); err != nil {
+		t.Fatal(err)
+	}
+	pid := leader.Process.Pid
+	ours := job{Runner: -1, Group: pid, Session: pid, Started: startOf(pid)}
+	earlier, elsewhere := ours, ours
+	earlier.Started--
+	elsewhere.Session++
+	for _, j := range []job{earlier, elsewhere} {
+		new(tracker).killKnown(&j, true, func(list []process) {
+			if len(list) > 0 || j.Group != 0 {
+				t.Fatalf("the keeper of %+v kills the strangers %v", j, pids(list))
+			}
+		})
+	}
+	var killed []int
+	new(tracker).killKnown(&ours, true, func(list []process) {
+		for _, p := range list {
+			killed = append(killed, p.pid)
+			_ = unix.Kill(p.pid, unix.SIGKILL)
+			dies(t, max(p.pid, -p.pid))
+		}
+	})
+	if slices.Index(killed, -pid) != 0 || !slices.Contains(killed, daemon) {
+		t.Fatalf("the keeper kills %v, want the group %d and then the process %d", killed, pid, daemon)
+	}
+	_ = leader.Wait()
 }
 
 // A runner can be stopped or killed at any time, so background work is never without a keeper.

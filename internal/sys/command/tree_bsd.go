@@ -40,6 +40,10 @@ type tracker struct{ self int }
 
 func (*tracker) note(job) {}
 
+func (*tracker) killKnown(*job, bool, func([]process)) {}
+
+func startOf(int) uint64 { return 0 }
+
 func (*tracker) survey(j job, _ int) []process { return inGroup(j.Group) }
 
 func inGroup(group int) []process {

@@ -63,7 +63,7 @@ func adopt() *tree {
 		return t // the usual case, and quick
 	}
 	self := os.Getpid()
-	for _, p := range living(family(processes(), func(p process) bool { return p.parent == self })) {
+	for _, p := range living(family(processesWithHidden(self), func(p process) bool { return p.parent == self })) {
 		t.strangers[p.pid] = p.identity()
 	}
 	return t
@@ -88,7 +88,7 @@ func (t *tree) again(now time.Time) time.Time {
 // forks and ends meanwhile may be missed, and is found when looked for again.
 func (t *tree) survey() []process {
 	self := os.Getpid()
-	return living(family(processes(), func(p process) bool {
+	return living(family(processesWithHidden(self), func(p process) bool {
 		if p.parent == self {
 			return !t.outside(p.pid)
 		}
@@ -144,8 +144,7 @@ func (t *tree) hasAdopted() bool {
 func (t *tree) outside(pid int) bool {
 	stranger, listed := t.strangers[pid]
 	if listed { // Its own parent may have reaped it, and freed the number.
-		p, _ := readStat("/proc/"+strconv.Itoa(pid)+"/stat", make([]byte, statSize))
-		listed = p.identity() == stranger
+		listed = !startsDiffer(startOf(pid), stranger.started)
 	}
 	return listed || pid == t.keeper.pid
 }
@@ -169,21 +168,27 @@ func threadChildren(dir, thread string) (found []int) {
 	return found
 }
 
-// processes lists those of the machine. One that ends meanwhile is left out.
-func processes() []process {
+// listedPIDs returns the numbers in /proc. That is many times quicker than to read the processes.
+func listedPIDs() (found []int) {
 	dir, err := os.Open("/proc")
 	if err != nil {
 		return nil
 	}
 	defer dir.Close()
 	names, _ := dir.Readdirnames(-1)
-	var list []process
-	buf := make([]byte, statSize)
 	for _, name := range names {
-		if name[0] < '0' || name[0] > '9' {
-			continue
+		if pid, err := strconv.Atoi(name); err == nil {
+			found = append(found, pid)
 		}
-		if p, ok := readStat("/proc/"+name+"/stat", buf); ok {
+	}
+	return found
+}
+
+// processes lists those of the machine. One that ends meanwhile is left out.
+func processes() (list []process) {
+	buf := make([]byte, statSize)
+	for _, pid := range listedPIDs() {
+		if p, ok := readStat("/proc/"+strconv.Itoa(pid)+"/stat", buf); ok {
 			list = append(list, p.withThread(buf))
 		}
 	}
@@ -248,12 +253,13 @@ func parseStat(line []byte) (p process, ok bool) {
 		}
 		*f.to = n
 	}
-	const flags, starttime, sigcatch = 6, 19, 31 // See proc_pid_stat(5).
+	const flags, starttime, blocked, sigcatch = 6, 19, 29, 31 // See proc_pid_stat(5).
 	if len(fields) > sigcatch {
 		const forkNoExec = 0x40 // PF_FORKNOEXEC
 		bits, _ := strconv.ParseUint(string(fields[flags]), 10, 64)
 		p.forked = bits&forkNoExec != 0
 		p.started, _ = strconv.ParseUint(string(fields[starttime]), 10, 64)
+		p.blocked, _ = strconv.ParseUint(string(fields[blocked]), 10, 64)
 		p.handlers, _ = strconv.ParseUint(string(fields[sigcatch]), 10, 64)
 	}
 	return p, true
