@@ -104,7 +104,7 @@ func (r *runner) handle(s syscall.Signal) {
 	case unix.SIGINT, unix.SIGQUIT:
 		r.noteBackground()
 		r.told = r.told || r.exited // a living command may take it for something else
-		r.send(s)
+		r.pass(s)
 	default:
 		r.pass(s)
 	}

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -94,6 +95,22 @@ func TestStopWithoutEffect(t *testing.T) {
 		t.Errorf("the program has got another signal: %s", again)
 	}
 	r.wait()
+}
+
+// In a script at a terminal, the command starts in the script's group, which timeout then leaves.
+func TestSignalFollowsCommandToItsGroup(t *testing.T) {
+	t.Parallel()
+	s := startShell(t)
+	for _, sig := range []unix.Signal{unix.SIGTERM, unix.SIGHUP, unix.SIGINT} {
+		s.typed(`sh -c '$run timeout 1h sh -c "echo pid=\$PPID.; exec sleep 1000"; exit'` + "\n")
+		command, _ := strconv.Atoi(strings.Trim(s.expect(`pid=\d+\.`), "pid=."))
+		p, _ := lookUp(command)
+		if p.group != command || p.parent <= 1 {
+			t.Fatalf("the command is %+v", p)
+		}
+		_ = unix.Kill(p.parent, sig)
+		s.code(128 + int(sig))
+	}
 }
 
 func TestTrapRunsAtOnce(t *testing.T) {

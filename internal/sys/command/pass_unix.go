@@ -3,6 +3,7 @@
 package command
 
 import (
+	"slices"
 	"syscall"
 	"time"
 
@@ -14,13 +15,27 @@ import (
 const leastStopTime = 2 * time.Second
 
 func (r *runner) audience(s syscall.Signal) audience {
-	return newAudience(r.tree.survey(), r.group, s, process.program)
+	job := r.tree.survey()
+	for i, p := range job {
+		if p.group == r.command { // A command that shared our group may have made its own, as timeout does.
+			job[i].group = r.group
+		}
+	}
+	return newAudience(job, r.group, s, process.program)
+}
+
+// passToGroup passes a signal on to the command's whole group.
+func (r *runner) passToGroup(s syscall.Signal) {
+	r.send(s)
+	if r.beside && slices.ContainsFunc(r.tree.survey(), func(p process) bool { return p.group == r.command }) {
+		_ = unix.Kill(-r.command, s) // The group may have ended just now.
+	}
 }
 
 // pass passes a signal on to the command's group, except to the processes that recipients spares.
 func (r *runner) pass(s syscall.Signal) {
 	if r.groupGone || s != unix.SIGTERM && s != unix.SIGUSR1 && s != unix.SIGUSR2 {
-		r.send(s)
+		r.passToGroup(s)
 		return
 	}
 	a := r.audience(s)
@@ -29,7 +44,7 @@ func (r *runner) pass(s syscall.Signal) {
 		direct, spared = append(direct, spared...), nil
 	}
 	if len(spared) == 0 {
-		r.send(s) // No fork slips past a signal to the group.
+		r.passToGroup(s) // No fork slips past a signal to the group.
 	} else {
 		for _, p := range direct {
 			_ = unix.Kill(p.pid, s) // It may have ended just now.
