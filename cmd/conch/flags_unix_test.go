@@ -40,7 +40,7 @@ const (
 
 // alwaysUsed lists the flags that take effect whatever else a valid command line has.
 var alwaysUsed = map[string]string{
-	"lock|lead":   "shell command-only kill-after on-ask",
+	"lock|lead":   "shell command-only kill-after on-ask signal-group",
 	jobCommands:   "label ttl json",
 	"lock|hold":   "try and code-not-acquired code-lost",
 	"lead":        "note",

@@ -51,6 +51,7 @@ func (o *lockOptions) addJob(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVarP(&o.shell, "shell", "c", false, "run the command in a shell; a single quoted argument needs no --")
 	f.BoolVar(&o.commandOnly, "command-only", false, "do not wait for the command's background processes")
+	f.Bool("signal-group", false, "pass signals on to the command's whole process group at once, even to workers")
 	f.DurationVar(&o.killAfter, "kill-after", 5*time.Second, "longest time between SIGTERM and SIGKILL")
 	f.StringVar(&o.onAsk, "on-ask", "", "signal for the command after conch ask, such as TERM")
 	o.addHolder(cmd)
@@ -89,6 +90,7 @@ func (o *lockOptions) prepare(cmd *cobra.Command, words []string) (*lockJob, err
 	spec := command.Spec{Args: words, Shell: o.shell, CommandOnly: o.commandOnly, KillAfter: o.killAfter, Signals: j.asks, Warn: o.say, Keeper: []string{keeperCommand}, Timer: clock.Timer}
 	spec.Service, spec.Reloads = o.service, func() bool { return exit.Reloads(cmd.Context()) }
 	spec.MaxTime, spec.LongLease = o.maxTime, o.reserve.lease != 0
+	spec.SignalGroup, _ = cmd.Flags().GetBool("signal-group")
 	spec.Listening = func() { exit.LendSignals(cmd.Context(), true) }
 	var err error
 	j.program, err = spec.Resolve()
