@@ -13,7 +13,7 @@ import (
 
 // The export keeps its lock through an outage of up to about four and a half minutes.
 func ExampleWithLease() {
-	locks, err := client.Dial(context.Background(), client.Config{})
+	locks, err := client.New(client.Config{}) // Unlike Dial, New lets Do wait for a peer that is restarting.
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -44,7 +44,10 @@ func ExampleReservation() {
 	stepErr := deploy.Do(ctx, func(ctx context.Context, token conch.Token) error {
 		return exec.CommandContext(ctx, "./migrate.sh").Run()
 	}, conch.WithOwner("build-17"))
-	_, err = deploy.Reservation("build-17").Release(ctx)
+	// Release the lock even if ctx has ended.
+	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+	defer cancel()
+	_, err = deploy.Reservation("build-17").Release(cleanup)
 	if err := errors.Join(stepErr, err); err != nil {
 		log.Print(err)
 	}

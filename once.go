@@ -256,7 +256,9 @@ func WithProgram(name string) Option {
 // does not fit it, or an earlier run has left no result. By default, warnings go to slog.Default.
 // Lock returns after f has.
 //
-// With WithLease, another goroutine also calls f when renewals begin to fail, and when they work again.
+// With WithLease, another goroutine also calls f when renewals have failed for a fifth of the lease or
+// for a minute, when they work again, and when the release fails. The calls for one hold come one at a
+// time, in order. Renewals never wait for f.
 func WithWarnings(f func(warning string)) Option {
 	return func(o *settings) { o.warn = f }
 }

@@ -30,7 +30,11 @@ var (
 // may last for the lease, less 10 seconds and about two TTLs. If the holder dies, the lock stays taken for
 // the rest of the lease.
 //
-// Notes and the result of a job wait for the end of an outage, and Unlock waits for up to 15 seconds.
+// Notes and the result of a job wait for the end of an outage. If the voters' disks refuse Lock or a
+// result, the call tries again for 45 seconds, or for the lease if that is shorter. Unlock waits for up to
+// 15 seconds. It then warns (see WithWarnings), and goes on trying in the background, for the length of
+// the lease or until Close.
+//
 // The holder cannot downgrade or be asked for the lock. TryLock may take 5 seconds, and three TTLs more
 // at the cluster's first use.
 //
@@ -101,6 +105,9 @@ func (r *Reservation) Renew(ctx context.Context, length time.Duration) error {
 
 // Release ends the reservation, and reports whether the owner had it. A step that is running keeps the
 // lock until the step ends.
+//
+// Release fails if ctx has ended. Otherwise a deposed leader could release the lock of a successor with
+// the same owner name. To clean up after work that was cancelled, use context.WithoutCancel.
 func (r *Reservation) Release(ctx context.Context) (released bool, err error) {
 	err = r.call(nil, func(o reserved.Owner, _ locker.Request) (err error) {
 		released, err = o.Release(ctx)

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/hold/reserved"
 	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/label"
@@ -31,18 +33,22 @@ const (
 type run struct {
 	memo.Start
 	began      time.Time // by this machine's clock, while At is by the cluster's
-	warn       func(string)
+	warnings   []string
+	patience   time.Duration // with disks that refuse its records
 	unfinished bool
 	tries      bool // Its start must not wait for the end of an outage.
 	outlasts   bool // It has a long lease, so its result waits for the end of an outage.
 	completed  atomic.Bool
 }
 
-func newRun(lock string, o *settings) *run {
-	r := &run{warn: o.warner(lock), tries: o.Try, outlasts: o.lease != nil}
+func newRun(o *settings) *run {
+	r := &run{tries: o.Try, outlasts: o.lease != nil}
 	r.Run = memo.Run{Key: o.key, By: o.Label, Program: o.program}
 	r.Schedule, r.Started, r.Grace = o.schedule, o.started, DefaultGrace
 	r.Rerun, r.Force = o.rerun, o.force
+	if r.outlasts {
+		r.patience = reservation.Patience(*o.lease)
+	}
 	if o.grace != nil {
 		r.Grace = *o.grace
 	}
@@ -63,12 +69,18 @@ func (m *Mutex) acquireForRun(ctx context.Context, o settings) (*Hold, error) {
 	if o.started.IsZero() { // A caller that waits into the next period must not repeat what was done in its own.
 		o.started = time.Now()
 	}
+	o.warn = oneAtATime(o.warner(m.name)) // A long lease warns from another goroutine.
 	for {
 		h := &Hold{mutex: m}
 		inner, err := m.take(ctx, &o, func(ctx context.Context, inner locker.Hold) error {
-			h.inner, h.run = inner, newRun(m.name, &o)
+			h.inner, h.run = inner, newRun(&o)
 			return h.reporting(ctx, &o, h.undone)
 		})
+		if h.run != nil { // An outage can make take check many times. Only the last check counts.
+			for _, text := range h.run.warnings {
+				o.warn(text)
+			}
+		}
 		if h.inner = inner; err == nil && !o.Try && !o.beginLater {
 			if err = h.reporting(ctx, &o, h.begin); err != nil {
 				_ = inner.Release() // Whether it was lost by now makes no difference.
@@ -81,6 +93,16 @@ func (m *Mutex) acquireForRun(ctx context.Context, o settings) (*Hold, error) {
 		if again := errors.Is(err, ErrLost) && ctx.Err() == nil; !again || h.run == nil {
 			return nil, err
 		}
+	}
+}
+
+// oneAtATime returns a function that never calls warn concurrently.
+func oneAtATime(warn func(string)) func(string) {
+	turn := make(chan struct{}, 1) // A mutex would stop the clock of testing/synctest.
+	return func(text string) {
+		turn <- struct{}{}
+		defer func() { <-turn }()
+		warn(text)
 	}
 }
 
@@ -121,16 +143,14 @@ func (h *Hold) undone(ctx context.Context) error {
 		return err
 	}
 	h.run.Key, h.run.Program, h.run.unfinished = v.Key, v.Program, v.Unfinished
-	for _, text := range v.Warnings { // Their reasons may be gone once the run has begun.
-		h.run.warn(text)
-	}
+	h.run.warnings = v.Warnings     // Their reasons may be gone once the run has begun.
 	if !v.Runs() && v.Rescheduled { // Otherwise the old schedule would make the job overdue.
-		err := h.record(ctx, func(m *memo.Memo) error {
+		err := h.record(ctx, 0, func(m *memo.Memo) error {
 			m.SetSchedule(h.run.Start)
 			return nil
 		})
 		if err != nil {
-			h.run.warn(fmt.Sprintf("the new schedule is not recorded yet: %v", err))
+			h.run.warnings = append(h.run.warnings, fmt.Sprintf("the new schedule is not recorded yet: %v", err))
 		}
 	}
 	return skipped(v)
@@ -156,7 +176,9 @@ func (h *Hold) begin(ctx context.Context) error {
 	if r == nil {
 		return nil
 	}
+	patience := r.patience
 	if r.tries && r.outlasts {
+		patience = 0
 		var cancel context.CancelFunc
 		ctx, cancel = bounded(ctx, recordTime)
 		defer cancel()
@@ -165,7 +187,7 @@ func (h *Hold) begin(ctx context.Context) error {
 	start := r.Start
 	start.At = r.began
 	var v memo.Verdict
-	err := h.record(ctx, func(m *memo.Memo) (err error) {
+	err := h.record(ctx, patience, func(m *memo.Memo) (err error) {
 		r.At = m.ClusterTime(r.began)
 		v, err = m.BeginStart(start, h.inner.Token())
 		return err
@@ -176,12 +198,12 @@ func (h *Hold) begin(ctx context.Context) error {
 	return skipped(v) // Since undone, somebody with the hold's token may have paused the job.
 }
 
-func (h *Hold) record(ctx context.Context, change func(*memo.Memo) error) error {
+func (h *Hold) record(ctx context.Context, patience time.Duration, change func(*memo.Memo) error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if h.run.outlasts {
-		return h.inner.Remember(ctx, change)
+		return reserved.Insist(ctx, patience, func(ctx context.Context) error { return h.inner.Remember(ctx, change) })
 	}
 	ctx, cancel := bounded(ctx, recordTime)
 	defer cancel()
@@ -216,7 +238,7 @@ func (h *Hold) Complete(ctx context.Context) error {
 	}
 	done := r.Run
 	done.Took = time.Since(r.began)
-	if err := h.record(ctx, func(m *memo.Memo) error { return m.Add(done) }); err != nil {
+	if err := h.record(ctx, r.patience, func(m *memo.Memo) error { return m.Add(done) }); err != nil {
 		return lockError(h.Lock(), fmt.Errorf("the run succeeded, but %q is not recorded as done and may run again: %w", r.Key, err))
 	}
 	r.completed.Store(true)
@@ -242,7 +264,7 @@ func (h *Hold) Fail(ctx context.Context, reason error) error {
 	if errors.As(reason, &exited) {
 		code = exited.ExitCode()
 	}
-	if err := h.record(ctx, func(m *memo.Memo) error { return m.Fail(h.inner.Token(), r.At.Add(took), code, text) }); err != nil {
+	if err := h.record(ctx, r.patience, func(m *memo.Memo) error { return m.Fail(h.inner.Token(), r.At.Add(took), code, text) }); err != nil {
 		return lockError(h.Lock(), fmt.Errorf("the failure of %q is not recorded: %w", r.Key, err))
 	}
 	return nil
@@ -256,7 +278,7 @@ func (h *Hold) finish(ctx context.Context, err error) error {
 	if err == nil && ctx.Err() != nil {
 		err = lockError(h.Lock(), fmt.Errorf("the run of %q was told to stop, so it does not count as done: %w", h.run.Key, context.Cause(ctx)))
 	}
-	recording, cancel := backoff.Linger(h.Context(), ctx, recordTime) // A long lease must not delay a shutdown.
+	recording, cancel := backoff.Linger(h.Context(), ctx, reservation.StopTime) // A long lease must not delay a shutdown.
 	defer cancel()
 	if err == nil {
 		return h.Complete(recording)

@@ -174,7 +174,8 @@ type Client struct {
 	failures map[target]error // These are from the present round of the search.
 	rounds   int              // So many rounds have failed.
 	failure  error            // It says why the latest one has, unless a peer was found since.
-	changed  change           // It is about the fields above, and the state of sessions.
+	lockout  local.Lockout
+	changed  change // It is about the fields above, and the state of sessions.
 
 	accepted  target    // The latest session has connected there.
 	refusedAt time.Time // Since then, only other peers have refused the credential. See doubt.
@@ -226,7 +227,8 @@ func New(cfg Config) (*Client, error) {
 }
 
 // Dial is like New, but opens a session at once and fails if no peer answers. After
-// Dial has returned, ctx has no effect on the client.
+// Dial has returned, ctx has no effect on the client. A scheduled job should use New, so that it
+// waits for a peer that is restarting.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	c, err := New(cfg)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"connectrpc.com/connect/v2"
@@ -144,7 +145,7 @@ func (c *Client) adopt(offer *call, s *session) {
 		go s.via.Swap(offer.link).close() // Closing a dead connection can block.
 	}
 	c.accepted, c.refusedAt = offer.link.target, time.Time{}
-	offer.link, c.failure = nil, nil
+	offer.link, c.failure, c.lockout = nil, nil, local.Lockout{}
 	clear(c.failures)
 	c.announce()
 }
@@ -164,6 +165,9 @@ func (c *Client) unreachable() {
 	final := errors.Is(c.failure, ErrOtherCluster) || refusesCredential(c.failure)
 	if s := c.session; s != nil && final && c.failures[s.link().target] != errNoBetter {
 		c.work.Go(func() { s.tellMachine(failover.Stopping) }) // So its waiters learn of the error, too.
+	}
+	if c.callers > 0 && c.lockout.Confirms(c.failure) {
+		go slog.Warn("conch: still waiting for a peer", "error", c.failure) // The log may block.
 	}
 	c.rounds++
 	clear(c.failures)

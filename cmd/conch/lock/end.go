@@ -25,7 +25,7 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	switch {
 	case ctx.Err() != nil:
 		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
-	case errors.Is(err, errItself):
+	case errors.Is(err, errItself), errors.Is(err, conch.ErrNotesFull):
 	case errors.Is(err, conch.ErrSelfDeadlock): // With --code-not-acquired 0, the job around would succeed.
 		return exit.With(exit.NotAcquired, text)
 	case errors.Is(err, conch.ErrNotReserved):

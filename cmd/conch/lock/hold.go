@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/internal/text/age"
@@ -88,6 +89,7 @@ func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
 	}
 	o.describe(label.For("conch hold"), "conch hold")
 	in := watchInput(cmd.InOrStdin())
+	o.input = in
 	from, err := o.open(cmd, name)
 	if err != nil {
 		return err
@@ -214,7 +216,7 @@ func (o *lockOptions) recordInput(hold *held, done bool) {
 		return
 	}
 	var err error
-	ctx, cancel := backoff.Linger(hold.Hold.Context(), o.cmd.Context(), recordTime)
+	ctx, cancel := backoff.Linger(hold.Hold.Context(), o.cmd.Context(), reservation.StopTime)
 	defer cancel()
 	if done {
 		err = hold.Complete(ctx)

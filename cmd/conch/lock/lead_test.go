@@ -72,11 +72,10 @@ func TestLeadPassesOn(t *testing.T) {
 func TestOnceWithoutVoter(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
-	r := child.Start(t, child.Self("lock", "x", "--once", "k", "--addr", conchtest.TwoOfThree(t), "--", "true"))
-	if line := r.ErrLine(); !strings.Contains(line, `conch lock: waiting for a majority of the voters to say whether the job has already run`) {
+	r := child.Start(t, child.Self("lock", "x", "--once", "k", "--wait", "10s", "--addr", conchtest.TwoOfThree(t), "--", "true"))
+	if line := r.ErrLine(); !strings.Contains(line, `cannot tell whether "k" has already run`) {
 		t.Errorf("it says %q", line)
 	}
-	signalRun(t, r, syscall.SIGTERM)
 	r.Wait()
 }
 

@@ -85,7 +85,3 @@ func (o *lockOptions) leaseAdvice(lost *conch.Hold) string {
 	}
 	return "; in a cluster from conch init, --lease 5m keeps a lock through an outage of four minutes"
 }
-
-// recordTime is how long a command that was told to stop still waits to record its result. Otherwise
-// that wait lasts until a long lease ends.
-const recordTime = 15 * time.Second

@@ -18,7 +18,9 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/internal/sys/label"
 )
@@ -42,6 +44,7 @@ const lockTTL = 10 * time.Second
 type lockOptions struct {
 	peer            settings.Flags // to take part itself
 	ownPeer         *conch.Peer    // nil unless the peer runs in this process
+	input           *programInput  // nil except in conch hold
 	local           settings.Client
 	wait            time.Duration
 	began           time.Time // --wait counts from then.
@@ -240,17 +243,26 @@ func (o *lockOptions) open(cmd *cobra.Command, name string) (conch.Locks, error)
 	return c, nil
 }
 
-// dial begins a session. With --wait, it waits for a peer until ctx ends. conch lead waits for
-// peerStartTime.
+// patience returns how long after its start the command still waits for a peer.
+func (o *lockOptions) patience() time.Duration {
+	switch {
+	case o.service:
+		return peerStartTime
+	case o.wait > 0 || o.try || !o.once.isJob():
+		return o.wait
+	case o.input != nil && o.input.closed.Err() != nil: // The run would only use up an attempt.
+		return min(orphanTime, o.reserve.lease)
+	}
+	return reservation.Patience(o.reserve.lease)
+}
+
+// dial begins a session. It waits for a peer until its patience or ctx ends.
 func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Duration) (*client.Client, error) {
 	unused, err := o.local.Dial() // It checks the flags.
 	if err != nil {
 		return nil, err
 	}
-	patience := o.wait
-	if o.service {
-		patience = peerStartTime
-	}
+	var lockout local.Lockout
 	var failure error
 	for first, retry := true, exit.NewRetry(); ; first = false {
 		cfg, err := o.local.Config(o.local.Addr) // The first conch init changes the default address.
@@ -267,11 +279,17 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 			failure = errors.Unwrap(err)
 		}
 		absent := errors.Is(err, client.ErrNoPeer) || errors.Is(err, exit.ErrStopped)
-		if !absent || o.peer.Name != "" || time.Since(o.began) >= patience {
+		if !absent || o.peer.Name != "" || time.Since(o.began) >= o.patience() {
 			break
 		}
-		if first && !errors.Is(err, fault.ErrNoConnection) && o.service {
-			o.say(fmt.Sprintf("no peer answers at %s yet; waiting up to %s for one", unused.Addr(), patience))
+		if lockout.Confirms(err) {
+			if o.wait == 0 && !o.service {
+				break
+			}
+			o.say(fmt.Sprintf("%v. Waiting up to %s for access", failure, o.patience()))
+		}
+		if first && !errors.Is(err, fault.ErrNoConnection) && (o.service || o.wait == 0 && show.IsTerminal(o.terminal())) {
+			o.say(fmt.Sprintf("no peer answers at %s yet; waiting up to %s for one", unused.Addr(), o.patience()))
 		}
 		if !retry.Wait(ctx) {
 			break
@@ -303,9 +321,9 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	}
 	first := o.share.mutex(from, name).With(options...).With(o.reserve.options(name, say)...)
 	if o.once.isJob() {
-		slow, end := o.once.slow(say)
+		slow, end := warnIfSlow(say, show.IsTerminal(o.terminal()))
 		defer end()
-		first = first.With(o.once.options(name, say)...).With(slow)
+		first = first.With(o.once.options(name, say)...).With(conch.WithProgress(slow))
 	}
 	var others []*conch.Mutex
 	for _, other := range o.share.and {

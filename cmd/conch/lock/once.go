@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/view"
@@ -180,25 +181,35 @@ func (o *onceFlags) options(lock string, say func(string)) []conch.Option {
 	return append([]conch.Option{conch.WithProgram(o.program), warnings(lock, say)}, o.run...)
 }
 
-// slowTime is how long voters may take to say whether something is done before the user hears
-// that they are asked.
+// slowTime is how long voters may take to say whether something is done before a user at a
+// terminal hears that they are asked.
 const slowTime = 2 * time.Second
 
 // isOurs reports whether this command has the lock, and waits to hear whether it is to run.
 func isOurs(l *view.Lock) bool { return l.Holder != nil && l.Holder.Peer == "" }
 
-// slow returns an option that tells the user if voters do not say whether the command is to run,
-// until end is called. Others cannot get the lock meanwhile.
-func (o *onceFlags) slow(say func(string)) (_ conch.Option, end func()) {
+// warnIfSlow returns a function for conch.WithProgress. Until end is called, it tells the user if the
+// voters do not say whether the command is to run. Others cannot get the lock meanwhile.
+func warnIfSlow(say func(string), terminal bool) (progress func(int, view.Lock), end func()) {
+	after := reservation.ShortOutage // Cron would mail the warning.
+	if terminal {
+		after = slowTime
+	}
 	timer := time.AfterFunc(time.Hour, func() {
 		say("waiting for a majority of the voters to say whether the job has already run; conch status shows which are down")
 	})
 	timer.Stop()
-	return conch.WithProgress(func(_ int, l view.Lock) {
-		if isOurs(&l) {
-			timer.Reset(slowTime)
+	timing := false
+	return func(_ int, l view.Lock) {
+		switch {
+		case isOurs(&l) && !timing:
+			timing = true
+			timer.Reset(after)
+		case !isOurs(&l) && isBusy(l): // The outage is over, and another machine has got the lock.
+			timing = false
+			timer.Stop()
 		}
-	}), func() { timer.Stop() }
+	}, func() { timer.Stop() }
 }
 
 // failure is the reason why a command's run is not done.
@@ -219,10 +230,10 @@ func (o *onceFlags) record(stopped context.Context, hold *held, r command.Result
 		return false
 	}
 	var err error
-	ctx, cancel := backoff.Linger(hold.Hold.Context(), stopped, recordTime)
+	ctx, cancel := backoff.Linger(hold.Hold.Context(), stopped, reservation.StopTime)
 	defer cancel()
 	if r.Told {
-		defer time.AfterFunc(recordTime, cancel).Stop()
+		defer time.AfterFunc(reservation.StopTime, cancel).Stop()
 	}
 	switch {
 	case r.TimedOut:

@@ -125,18 +125,12 @@ func (o Owner) remove(ctx context.Context) (had bool, err error) {
 	return had, err
 }
 
-const (
-	// releaseTime is how long Unlock tries to remove a reservation, and closeTime how long a caller
-	// does that is giving up. After a failure, the voters remove the reservation when its time is over.
-	releaseTime = 15 * time.Second
-	closeTime   = 2 * time.Second
-)
-
-// removeWithin is remove for a caller without a context. It tries again while a peer or the disks are full.
-func (o Owner) removeWithin(limit time.Duration) (had bool, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+// removeWithin is remove with a time limit. It tries again while a peer or the disks are full, and for
+// reservation.CloseTime after Close.
+func (o Owner) removeWithin(ctx context.Context, limit time.Duration) (had bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	ctx, stop := backoff.Linger(ctx, o.closed, closeTime)
+	ctx, stop := backoff.Linger(ctx, o.closed, reservation.CloseTime)
 	defer stop()
 	for retry := newRetry(); ; {
 		found, err := o.remove(ctx)
@@ -145,6 +139,25 @@ func (o Owner) removeWithin(limit time.Duration) (had bool, err error) {
 			return had, err
 		}
 	}
+}
+
+// takeBack removes what a failed Lock may have stored. The caller has called enter. A program may repeat
+// its Lock often, so the attempts in the background end with the patience.
+func (o Owner) takeBack(patience time.Duration) {
+	if _, err := o.removeWithin(context.Background(), reservation.CloseTime); err != nil {
+		o.holds.Go(func() { _, _ = o.removeWithin(o.closed, patience) }) // Lock has reported the outage.
+	}
+}
+
+// background calls f in a goroutine. A later Close waits for it.
+func (a *Agent) background(f func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.closed.Err() != nil {
+		go f()
+		return
+	}
+	a.holds.Go(f)
 }
 
 // enter makes Close wait until leave is called. Close ends the returned context with fault.ErrClosed.
@@ -170,7 +183,7 @@ func (a *Agent) Close(cause error) {
 	a.close(cause)
 	a.mu.Unlock()
 	// The wait is bounded, because the caller may be a callback of one of the holds.
-	waiting, done := context.WithTimeout(context.Background(), 2*closeTime)
+	waiting, done := context.WithTimeout(context.Background(), 2*reservation.CloseTime)
 	go func() {
 		defer done()
 		a.holds.Wait()

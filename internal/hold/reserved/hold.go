@@ -22,7 +22,8 @@ type Lease struct {
 	Length time.Duration
 	// Check, if not nil, is called in the first visit. If it fails, nothing is reserved (L13).
 	Check func(context.Context, locker.Hold) error
-	// Warn is told once when renewals fail, and once when they work again.
+	// Warn is told when renewals have failed for long, when they work again, and when the release fails.
+	// The calls come one at a time, in order, and may block.
 	Warn func(string)
 }
 
@@ -34,7 +35,8 @@ type hold struct {
 	token    algo.Token
 	obstacle atomic.Pointer[error] // why the latest renewal has failed
 	released atomic.Bool
-	removed  chan struct{} // closed when the release has removed the reservation, or has given up
+	removed  chan struct{}                 // closed when Release has removed the reservation, or no longer waits for that
+	warned   atomic.Pointer[chan struct{}] // closed when the latest warning is delivered
 }
 
 // Lock waits for a lock, and holds it with a long lease.
@@ -51,7 +53,13 @@ func (a *Agent) Lock(ctx context.Context, lock string, r locker.Request, terms L
 	defer cancel()
 	h := &hold{owner: Owner{a, lock, NewOwner()}, terms: terms, removed: make(chan struct{})}
 	lease.NewGuard(a.clock, nil).Init(&h.Lease, h, nil)
-	if err = h.begin(ctx, r); a.closed.Err() != nil {
+	patience := reservation.Patience(terms.Length)
+	if r.Try {
+		err = h.begin(ctx, r)
+	} else { // The patience must not limit a wait behind another holder.
+		err = Insist(ctx, patience, func(context.Context) error { return h.begin(ctx, r) })
+	}
+	if a.closed.Err() != nil {
 		err = fault.ErrClosed
 	}
 	if err == nil {
@@ -59,7 +67,8 @@ func (a *Agent) Lock(ctx context.Context, lock string, r locker.Request, terms L
 		return h, nil
 	}
 	if h.token != 0 { // A write that has failed may have been stored.
-		_ = h.release(closeTime)
+		_ = h.Drop(err) // The caller has never seen the hold.
+		h.owner.takeBack(patience)
 	}
 	return nil, err
 }
@@ -104,7 +113,7 @@ func (h *hold) believe(sent algo.Instant) {
 // keep renews the hold until it ends, and then waits until its reservation is gone. If the agent is closed
 // first, keep releases the hold.
 func (h *hold) keep(closed context.Context) {
-	defer context.AfterFunc(closed, func() { // The loop below may be waiting for a Warn that has called Close.
+	defer context.AfterFunc(closed, func() {
 		h.End(context.Cause(closed))
 		_ = h.Release()
 	})()
@@ -120,22 +129,36 @@ func (h *hold) keep(closed context.Context) {
 	}
 }
 
-// warnAfter is how long a renewal may take before the holder is warned.
-const warnAfter = 5 * time.Second
+// warn queues a warning, and returns a channel that is closed when Warn has returned.
+func (h *hold) warn(format string, args ...any) <-chan struct{} {
+	delivered := make(chan struct{})
+	previous := h.warned.Swap(&delivered)
+	go func() {
+		defer close(delivered)
+		if previous != nil {
+			<-*previous
+		}
+		h.terms.Warn(fmt.Sprintf(format, args...))
+	}()
+	return delivered
+}
+
+// left returns the rest of the lease, in whole seconds.
+func (h *hold) left() time.Duration { return time.Until(h.Deadline()).Round(time.Second) }
 
 func (h *hold) renewAndWarn() {
-	warned := make(chan struct{})
-	late := time.AfterFunc(warnAfter, func() {
-		defer close(warned)
+	queued := make(chan struct{})
+	late := time.AfterFunc(reservation.WarnAfter(h.terms.Length), func() {
+		defer close(queued)
 		if h.Err() == nil {
-			h.terms.Warn(fmt.Sprintf("cannot renew the lease (%v); the lock stays held for another %s", h.whyNot(), time.Until(h.Deadline()).Round(time.Second)))
+			h.warn("cannot renew the lease (%v); the lock stays held for another %s", h.whyNot(), h.left())
 		}
 	})
 	if h.renew(); late.Stop() {
 		return
 	}
-	if <-warned; h.Err() == nil {
-		h.terms.Warn("the lease is being renewed again")
+	if <-queued; h.Err() == nil {
+		h.warn("the lease is being renewed again")
 	}
 }
 
@@ -166,7 +189,7 @@ func (h *hold) notice(ctx context.Context, err error) {
 	}
 }
 
-var errNoContact = errors.New("no contact with a majority of the voters")
+var errNoContact = errors.New("no contact with the peer, or with a majority of the voters")
 
 func (h *hold) whyNot() error { return *cmp.Or(h.obstacle.Load(), &errNoContact) }
 
@@ -209,21 +232,44 @@ func (h *hold) Remember(ctx context.Context, change func(*memo.Memo) error) erro
 	return h.within(ctx, func(ctx context.Context, v locker.Visit) error { return v.Remember(ctx, change) })
 }
 
-// Release implements locker.Hold. If no peer answers, the hold has still lasted until this call.
-func (h *hold) Release() error { return h.release(releaseTime) }
-
-// release stops believing before it removes the reservation (L7).
-func (h *hold) release(limit time.Duration) error {
+// Release implements locker.Hold. It stops believing before it removes the reservation (L7). If no peer
+// answers, the hold has still lasted until this call, and the removal goes on in the background.
+func (h *hold) Release() error {
 	_ = h.Err() // It ends a lease whose timer is late.
 	earlier := h.Drop(context.Canceled)
 	if h.released.Swap(true) {
 		return earlier
 	}
 	defer close(h.removed)
-	if had, err := h.owner.removeWithin(limit); err == nil && !had {
-		return cmp.Or(earlier, fault.Lost("%w", fault.ErrNotReserved))
+	var had bool
+	removal := make(chan error, 1)
+	h.owner.background(func() {
+		var err error
+		had, err = h.owner.removeWithin(context.Background(), max(h.terms.Length, reservation.ReleaseTime))
+		removal <- err
+	})
+	select {
+	case err := <-removal:
+		if err != nil {
+			h.warnUnreleased()
+		} else if !had {
+			return cmp.Or(earlier, fault.Lost("%w", fault.ErrNotReserved))
+		}
+	case <-time.After(reservation.ReleaseTime):
+		h.warnUnreleased()
 	}
 	return earlier
+}
+
+// warnUnreleased waits briefly for its warning, because the program may be about to exit.
+func (h *hold) warnUnreleased() {
+	if h.left() <= 0 {
+		return
+	}
+	select {
+	case <-h.warn("the release is not confirmed, so the lock may stay taken until its lease of %s has run out; conch why shows how to free it", h.terms.Length):
+	case <-time.After(reservation.WarnTime):
+	}
 }
 
 func (h *hold) Token() algo.Token  { return h.token }

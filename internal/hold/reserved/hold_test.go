@@ -233,3 +233,60 @@ func TestCloseFromAWarningReleases(t *testing.T) {
 		}
 	})
 }
+
+func TestUnreadWarningsDelayNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var failing atomic.Bool
+		a := newAgent(t, func(reservation.Change) error {
+			if failing.Load() {
+				return fault.ErrNotesFull
+			}
+			return nil
+		})
+		var calls atomic.Int32
+		warnings := make(chan string)
+		h, err := a.Lock(t.Context(), "x", locker.Request{}, Lease{Length: length, Warn: func(text string) {
+			calls.Add(1)
+			warnings <- text
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, outage := range []time.Duration{length / 6, length / 2} {
+			failing.Store(true)
+			<-time.After(outage)
+			failing.Store(false)
+			<-time.After(2 * length)
+		}
+		failing.Store(true)
+		if err := h.Release(); err != nil || calls.Load() != 1 {
+			t.Errorf("Release returns %v, with %d warnings under way", err, calls.Load())
+		}
+		for _, want := range []string{"cannot renew", "renewed again", "may stay taken"} {
+			if got := <-warnings; !strings.Contains(got, want) {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+	})
+}
+
+func TestRemovalEndsWithTheLeaseOrClose(t *testing.T) {
+	for closeAt, want := range map[time.Duration]time.Duration{2 * length: length, length / 2: length/2 + reservation.CloseTime} {
+		synctest.Test(t, func(t *testing.T) {
+			start, last := time.Now(), time.Duration(0)
+			h, err := lock(t, func(c reservation.Change) error {
+				if last = time.Since(start); c.Action == reservation.Remove {
+					return fault.ErrNotesFull
+				}
+				return nil
+			})
+			if err != nil || h.Release() != nil {
+				t.Fatal("no hold, or no release:", err)
+			}
+			<-time.After(closeAt - time.Since(start))
+			if h.(*hold).owner.Close(fault.ErrClosed); last > want || last < want-newRetry().Max {
+				t.Errorf("the last attempt was after %s, want %s", last, want)
+			}
+		})
+	}
+}

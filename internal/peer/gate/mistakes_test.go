@@ -24,7 +24,7 @@ func TestMistakes(t *testing.T) {
 		{"L6 compare the nonce", ".", "StaleTimerRemovesNothing", rules + "/Selector.Selects", "r.Nonce == s.Nonce", "true"},
 		{"L6 a saved time counts only for its nonce", ".", "SavedTimeEndsNoRenewal", rules + "/Timers.Resume", "if left, ok :=", "for _, left := range saved { timer.Ends = now.Add(left) }; if left, ok :="},
 		{"L6 downtime does not count", ".", "DowntimeDoesNotCount", rules + "/Timers.Resume", "now.Add(left)", "now.Add(left - 20e9)"},
-		{"L7 stop first", owner, "HolderStopsBeforeTheRemoval", owner + "/hold.release", "earlier := h.Drop(context.Canceled)", "earlier := h.Err(); defer h.Drop(context.Canceled)"},
+		{"L7 stop first", owner, "HolderStopsBeforeTheRemoval", owner + "/hold.Release", "earlier := h.Drop(context.Canceled)", "earlier := h.Err(); defer h.Drop(context.Canceled)"},
 		{"L7 close first", ".", "RemovalWaitsForAConfirmedClose", "../node/Hold.writeReservation", "m.Reservation = written", "if m.Reservation = written; c.Removes(written) { m.Reservation = nil }"},
 		{"L7 close again", ".", "RemovalWaitsForAConfirmedClose", "../node/Hold.Reserve", firstWrite,
 			"m, err := h.Recall(ctx); written := m.Reservation; if written == nil || !written.Closed { written, err = h.writeReservation(ctx, c) }"},

@@ -121,12 +121,13 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// advice says what to do if nobody serves at an address.
-func advice(addr string) string {
+// errAbsent says what to do if nobody serves at an address.
+func errAbsent(addr string) error {
+	advise := func(text string) error { return fmt.Errorf("%w at %s: %s", ErrNoPeer, addr, text) }
 	const start = "start one with conch peer, or give the socket of a running one, which is unix:DIR/" + SocketName + " for a peer with --dir DIR (--addr, $" + AddrEnv + ")"
 	const other = ". To use a cluster on other machines, set $CONCH_CREDENTIAL_FILE. If you have run conch peer --dir DIR, set $" + AddrEnv + " to unix:DIR/" + SocketName
 	if IsTCP(addr) {
-		return "start one with conch peer --serve, or check the host and the port"
+		return advise("start one with conch peer --serve, or check the host and the port")
 	}
 	var dir statedir.Dir
 	known := false // Another user's directory says nothing.
@@ -138,17 +139,17 @@ func advice(addr string) string {
 	user := userPlaces()
 	switch {
 	case dir.State != statedir.New || known && dir.Path == statedir.ServiceDir:
-		return dir.Advice()
+		return advise(dir.Advice())
 	case os.Getenv(AddrEnv) != "":
-		return start
+		return advise(start)
 	case err == nil && addr == strings.TrimSpace(string(plain.Text(text))):
-		return "that is the address in " + AddrFile + "; see why its peer is not running with sudo conch status or systemctl status conch, or set this machine up with sudo conch init or sudo conch join"
+		return advise("that is the address in " + AddrFile + "; see why its peer is not running with sudo conch status or systemctl status conch, or set this machine up with sudo conch init or sudo conch join")
 	case addr != UnixPrefix+user.session && addr != UnixPrefix+user.home:
-		return start
+		return advise(start)
 	case errors.Is(err, fs.ErrPermission):
-		return "to use the peer of this machine, join the group that may read " + AddrFile + " (gpasswd -a USER conch) and log in again; or " + start
+		return forbidden{advise("to use the peer of this machine, join the group that may read " + AddrFile + " (gpasswd -a USER conch) and log in again; or " + start)}
 	default:
-		return dir.Advice() + other + elsewhere(strings.TrimPrefix(addr, UnixPrefix))
+		return advise(dir.Advice() + other + elsewhere(strings.TrimPrefix(addr, UnixPrefix)))
 	}
 }
 

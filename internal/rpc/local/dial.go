@@ -266,9 +266,11 @@ func (w *Wire) Explain(err error) error {
 	case w.Invited && neterr.Refused(err):
 		return fmt.Errorf("%w at %s: connection refused; check that the peer runs, and that no firewall blocks it", ErrNoPeer, w.addr)
 	case errors.Is(err, os.ErrNotExist) || neterr.Refused(err):
-		return fmt.Errorf("%w at %s: %s", ErrNoPeer, w.addr, advice(w.addr))
+		return errAbsent(w.addr)
+	case errors.Is(err, os.ErrPermission) && IsTCP(w.addr):
+		return fmt.Errorf("%w at %s: a firewall or a sandbox on this machine forbids the connection", ErrNoPeer, w.addr)
 	case errors.Is(err, os.ErrPermission):
-		return fmt.Errorf("%w to this user: %s belongs to another user", ErrNoPeer, w.addr)
+		return errForbidden(w.addr)
 	case code == connect.CodeUnavailable:
 		return answered{fmt.Errorf("the peer at %s: %s", w.addr, text), ErrNoPeer} // it is about to end
 	case code == connect.CodePermissionDenied:
