@@ -18,7 +18,7 @@ var ErrDone = errors.New("done already")
 // not done.
 var (
 	// ErrPaused means that the job is paused, whether its key has succeeded or not; see Peer.PauseJob.
-	ErrPaused = errors.New("the job is paused")
+	ErrPaused = fault.ErrPaused
 	// ErrNoAttempts means that the key has used up its attempts without a success; see WithAttempts.
 	ErrNoAttempts = errors.New("no attempts are left")
 	// ErrNoJob means that Rerun has found no key, because the lock has no record of a run.

@@ -45,7 +45,11 @@ func TestMistakes(t *testing.T) {
 var recordMistakes = []struct{ what, tests, in, old, new string }{
 	{"a job that has just run is pruned", "PruneJudgesAgain", "../peer/records/Cluster.prune", "case !p.selects(m):", "case false:"},
 	{"a pause waits behind the starts", "PauseOvertakes", "../peer/records/Cluster.throughHolder", `h.Share == ""`, "false"},
-	{"a pause does not wait for the run", "PauseOvertakes", "../peer/records/Cluster.pauseOrResume", "r.Held && e.NoWait", "r.Held"},
+	{"a pause does not wait for the run", "PauseOvertakes", "../peer/records/Cluster.pauseOrResume", "first.Held && e.NoWait", "first.Held"},
+	{"an edit undoes a later one in its turn", "LastCommandStands", "../peer/records/order.inTurn", "o.overtaken(m, time.Now())", "false"},
+	{"an edit undoes a later one through the next holder", "ResumeLeavesRepeatedPause", "../peer/records/Cluster.throughHolder", "o.overtaken(m, time.Now())", "false"},
+	{"a pause that is stored late counts as later", "LatePauseIsNotLater", "../peer/records/order.isEarlier", "return true", "return false"},
+	{"an expired pause counts as resumed", "PauseOutlastsItsWait", "../peer/records/order.overtaken", "e.Length != 0 && now.Sub(o.stored) >= e.Length", "false"},
 	{"a pause that has failed counts as stored", "StorePause", "../peer/records/Cluster.pauseOrResume", "err == nil || !first.Held", "err == nil"},
 	{"a run that nobody sees is running", "JobThatDies", "../peer/records/listing.running", "hidden || seen.Holder != nil && seen.Holder.Silent", "false"},
 	{"a paused job is pruned", "PruneJobs", "../jobs/memo/Memo.Idle", "m.pause(now) != nil ||", ""},

@@ -66,9 +66,13 @@ func (o *pauseOptions) pause(ctx context.Context, cmd *cobra.Command, c *client.
 	if !paused.Known {
 		exit.Warn(cmd, "no job named %q has run yet: check the name with conch jobs", o.lock)
 	}
+	result := map[string]any{"lock": o.lock, "known": paused.Known}
 	if paused.Held && !o.noWait {
 		if err := o.awaitRun(ctx, cmd, c); err != nil {
 			return err
+		}
+		if change := o.laterChange(ctx, c); change != "" {
+			return exit.Result(cmd, result, "The run of %s has ended. Meanwhile, %s; conch jobs shows its state\n", o.lock, change)
 		}
 	}
 	limit := ""
@@ -78,7 +82,20 @@ func (o *pauseOptions) pause(ctx context.Context, cmd *cobra.Command, c *client.
 	if paused.Held && o.noWait {
 		limit += ", but its current run or reservation goes on"
 	}
-	return exit.Result(cmd, map[string]any{"lock": o.lock, "known": paused.Known}, "%s is paused%s. To resume it: conch jobs resume %s\n", o.lock, limit, words.LockForShell(o.lock))
+	return exit.Result(cmd, result, "%s is paused%s. To resume it: conch jobs resume %s\n", o.lock, limit, words.LockForShell(o.lock))
+}
+
+// laterChange says how another command has changed the pause during the wait, as far as the voters can tell.
+func (o *pauseOptions) laterChange(ctx context.Context, c *client.Client) string {
+	switch h, err := c.History(ctx, o.lock); {
+	case err != nil || h.Incomplete != "" || h.Stale:
+		return ""
+	case h.Job == nil || h.Job.Pause == nil:
+		return "the job was resumed"
+	case max(0, h.Job.Pause.Until.Sub(h.Job.Pause.Since)) != o.length:
+		return "a later pause has replaced this one"
+	}
+	return ""
 }
 
 // storeTime is how long a pause may take before the user hears that it is not stored yet.
@@ -130,7 +147,7 @@ func resumeCommand() *cobra.Command {
 		Long: "End the pause of a job, so that its next start runs. Conch does not make up for the starts\n" +
 			"that were skipped; to run the job now, use conch lock --rerun. A long lease or a detached\n" +
 			"lock does not delay the command, except while a step runs.\n\n" + editHelp +
-			"It is 1 if the job is not paused.",
+			"It is 1 if the job is not paused, or if somebody pauses it while the command waits.",
 		Example: "  conch jobs resume export",
 		Args:    cobra.MatchAll(exit.Args("a job"), o.check),
 		RunE: o.running(func(ctx context.Context, cmd *cobra.Command, c *client.Client) error {

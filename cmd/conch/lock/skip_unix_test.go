@@ -3,14 +3,17 @@
 package lock
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/view"
 )
 
 // step is a command line, with its exit code and a part of each stream. An empty part stands for an
@@ -188,4 +191,32 @@ func TestPauseOfAHeldLock(t *testing.T) {
 		step{"jobs pause x --no-wait", exit.OK, "x is paused, but its current run or reservation goes on", ""},
 		step{"jobs pause y --wait 4s", exit.NotAcquired, "", "nothing is stored yet"},
 	)
+}
+
+// Commands that a later pause overtakes say so, and leave that pause in force.
+func TestOvertakenPauseAndResume(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	run := startHold(t, addr, "x", "--once", "k")
+	nextEvent(t, run, "acquired")
+	resume := conchtest.Start(t, addr, "jobs", "resume", "x", "--by", "alice", "--wait", "5m")
+	pause := conchtest.Start(t, addr, "jobs", "pause", "x", "--by", "bob", "--for", "1h", "--wait", "5m")
+	conchtest.Wait(t, "both commands have waited for a while", func() bool {
+		p := conchtest.Start(t, addr, "locks", "--json")
+		p.Exits(exit.OK)
+		var v view.View
+		if err := json.Unmarshal([]byte(p.Out.String()), &v); err != nil {
+			t.Fatal(err)
+		}
+		waiters := v.Lock("x").Waiters
+		return len(waiters) == 2 && time.Since(waiters[1].Since) > 2*time.Second
+	})
+	followAt(t, addr, step{"jobs pause x --no-wait --by carol", exit.OK, "x is paused", ""})
+	hangUp(run, exit.OK)
+	resume.Exits(exit.False)
+	resume.Await("that later pause stands")
+	pause.Exits(exit.OK)
+	pause.Await("a later pause has replaced this one")
+	followAt(t, addr, step{"lock x --once k -- echo ran", exit.NotAcquired, "", "paused by carol"})
 }

@@ -42,6 +42,39 @@ func (m *Memo) Pause(now time.Time, length time.Duration, by, reason string) {
 	m.shrink()
 }
 
+// PauseTerms is what the author of a pause has asked for.
+type PauseTerms struct {
+	By, Reason string
+	Length     time.Duration // 0 if the pause has no end
+}
+
+// TermsOf returns the terms that Pause would store.
+func TermsOf(length time.Duration, by, reason string) PauseTerms {
+	return PauseTerms{shown(by, maxBy), shown(reason, maxReason), length}
+}
+
+// StoredPause identifies one call of Pause. The zero value stands for no pause.
+type StoredPause struct {
+	PauseTerms
+	since int64
+}
+
+// Exists reports whether p stands for a pause.
+func (p StoredPause) Exists() bool { return p != StoredPause{} }
+
+// StoredPause returns the pause that m has, even if its time is over.
+func (m *Memo) StoredPause() StoredPause {
+	p := m.kept.GetPause()
+	terms, since := PauseTerms{By: p.GetBy(), Reason: p.GetReason()}, p.GetSince().AsTime()
+	if p.GetUntil() != nil {
+		terms.Length = p.GetUntil().AsTime().Sub(since)
+	}
+	return StoredPause{terms, since.UnixNano()}
+}
+
+// Paused reports whether a pause is in force.
+func (m *Memo) Paused(now time.Time) bool { return m.pause(now) != nil }
+
 // Resume ends a pause, and reports whether there was one.
 func (m *Memo) Resume(now time.Time) bool {
 	m.settle(now)

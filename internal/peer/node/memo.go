@@ -52,9 +52,14 @@ func (h *Hold) Recall(ctx context.Context) (*memo.Memo, error) {
 	case r.unsure:
 		return nil, fault.ErrNoteUncertain
 	}
-	m, err := memo.Decode([]byte(r.memo.Text))
+	return h.node.DecodeMemo(r.memo.Text)
+}
+
+// DecodeMemo decodes a memo, and adds what the node knows about the voters' disks and clocks.
+func (n *Node) DecodeMemo(text string) (*memo.Memo, error) {
+	m, err := memo.Decode([]byte(text))
 	if err == nil {
-		m.Volatile, m.ClockAhead = h.node.volatile(), h.node.ClockAhead()
+		m.Volatile, m.ClockAhead = n.volatile(), n.ClockAhead()
 	}
 	return m, err
 }

@@ -93,15 +93,22 @@ func (c *Cluster) Edit(ctx context.Context, e Edit, by audit.Author) (r Result, 
 	return e.within(ctx, h)
 }
 
+// Peers recognize each other's waiting edits by these parts of their labels, so they never change.
+const (
+	pauseName  = "pause"
+	resumeName = "resume"
+	labelBy    = " by "
+)
+
 // String names an edit for people.
 func (e Edit) String() string {
 	switch {
 	case e.Kind == Forget:
 		return "forget"
 	case e.Kind == Pause:
-		return "pause"
+		return pauseName
 	case e.Kind == Resume:
-		return "resume"
+		return resumeName
 	case e.Kind == ReadNote:
 		return "note get"
 	case len(e.Note) == 0:
@@ -111,24 +118,25 @@ func (e Edit) String() string {
 }
 
 func (c *Cluster) readNote(ctx context.Context, lock string) (Result, error) {
-	text, _, err := c.read(ctx, lock)
-	if err != nil {
-		return Result{}, err
-	}
-	m, err := memo.Decode([]byte(text))
+	m, _, err := c.scan(only(lock)).memo(ctx)
 	if err != nil {
 		return Result{}, err
 	}
 	return Result{Note: m.Note()}, nil
 }
 
+// labelOf returns the label under which an edit waits for its lock.
+func labelOf(what string, by audit.Author) string {
+	label := what + labelBy + by.By
+	if algo.CheckText("label", label) != nil { // It is too long.
+		return what
+	}
+	return label
+}
+
 // acquire takes a lock in order to change its memo.
 func (c *Cluster) acquire(ctx context.Context, lock, what string, by audit.Author) (locker.Hold, error) {
-	label := what + " by " + by.By
-	if algo.CheckText("label", label) != nil { // It is too long.
-		label = what
-	}
-	h, err := c.Locks.Acquire(ctx, lock, locker.Request{Label: label})
+	h, err := c.Locks.Acquire(ctx, lock, locker.Request{Label: labelOf(what, by)})
 	if err != nil && ctx.Err() != nil && !errors.Is(err, fault.ErrNotAcquired) && !errors.Is(err, fault.ErrClosed) {
 		err = fmt.Errorf("%w: %w", fault.ErrNotAcquired, err)
 	}
@@ -185,20 +193,26 @@ func (e Edit) within(ctx context.Context, h locker.Hold) (r Result, err error) {
 	// A removal is written even if there seems to be nothing to remove: a write that has failed may
 	// be on one voter's disk, and would otherwise turn up later.
 	err = h.Remember(ctx, func(m *memo.Memo) error {
-		switch {
-		case e.Kind == SetNote:
+		if e.Kind == SetNote {
 			return m.SetNote(e.Note, cmp.Or(e.Token, h.Token()))
-		case e.Kind == Pause:
-			r.Found = m.IsJob()
-			m.Pause(m.ClusterTime(time.Now()), e.Length, e.By, e.Reason)
-		case e.Kind == Resume:
-			r.Found = m.Resume(m.ClusterTime(time.Now()))
-		case e.Key == "":
-			r.Found = m.ForgetAll()
-		default:
-			r.Found = m.Forget(e.Key)
 		}
+		r.Found = e.changeJob(m)
 		return nil
 	})
 	return r, err
+}
+
+// changeJob applies a Pause, Resume or Forget, and returns Result.Found.
+func (e Edit) changeJob(m *memo.Memo) (found bool) {
+	switch {
+	case e.Kind == Pause:
+		found = m.IsJob()
+		m.Pause(m.ClusterTime(time.Now()), e.Length, e.By, e.Reason)
+		return found
+	case e.Kind == Resume:
+		return m.Resume(m.ClusterTime(time.Now()))
+	case e.Key == "":
+		return m.ForgetAll()
+	}
+	return m.Forget(e.Key)
 }

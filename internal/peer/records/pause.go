@@ -1,12 +1,17 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/peer/audit"
+	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
@@ -14,27 +19,28 @@ import (
 // queue, so while it waits there, it is also stored through the holder.
 //
 // When its turn comes, it is stored again. So it replaces the edits that were ahead of it, and its
-// length counts from the return of the call.
+// length counts from the return of the call. But no edit undoes a later one: see order.
 //
 // A resume goes only through a reservation or its step, and then does not wait for its turn: a reservation
 // may last for weeks.
 func (c *Cluster) pauseOrResume(ctx context.Context, e Edit, by audit.Author) (Result, error) {
 	e.NoWait = e.NoWait || e.Kind == Resume
 	waiting, stop := context.WithCancel(ctx)
-	early := make(chan Result)
-	go func() {
-		r := c.throughHolder(waiting, e)
-		if r.Held && e.NoWait {
+	o := &order{edit: e}
+	var first Result
+	var refusal error
+	var early sync.WaitGroup
+	early.Go(func() {
+		if first, refusal = c.throughHolder(waiting, o, by); first.Held && e.NoWait {
 			stop()
 		}
-		early <- r
-	}()
+	})
 	h, err := c.acquire(waiting, e.Lock, e.String(), by)
 	stop()
-	first := <-early
+	early.Wait()
 	var r Result
 	if err == nil {
-		r, err = e.within(ctx, h)
+		r, err = o.inTurn(ctx, h)
 		r.Found = r.Found || first.Found
 		_ = h.Release() // A change that was confirmed stays, even if the hold is lost by now.
 	}
@@ -42,23 +48,66 @@ func (c *Cluster) pauseOrResume(ctx context.Context, e Edit, by audit.Author) (R
 	case err == nil || !first.Held:
 		return r, err
 	case e.NoWait:
-		return first, nil
+		return first, refusal
 	}
 	return Result{}, fmt.Errorf("the pause stands, but the job may still be running: %w", err)
 }
 
+// inTurn makes the edit within its own hold. An overtaken edit writes the memo back unchanged, because
+// the write of the later edit may have failed, and could otherwise disappear.
+func (o *order) inTurn(ctx context.Context, h locker.Hold) (r Result, err error) {
+	var refusal error
+	err = h.Remember(ctx, func(m *memo.Memo) error {
+		if o.overtaken(m, time.Now()) {
+			r.Found, refusal = o.edit.yield(m)
+		} else {
+			r.Found = o.edit.changeJob(m)
+		}
+		return nil
+	})
+	return r, cmp.Or(err, refusal)
+}
+
+// yield returns the outcome of an overtaken edit. A pause succeeds, as if it had been replaced afterwards.
+func (e Edit) yield(m *memo.Memo) (found bool, err error) {
+	if e.Kind == Pause {
+		return m.IsJob(), nil
+	}
+	return false, fault.Errorf(fault.ErrPaused, "%q paused the job while this resume was waiting, and that later pause stands; to end it, resume the job again", m.StoredPause().By)
+}
+
 // throughHolder makes an edit within whichever hold has the lock. A holder cannot do that if it shares
 // the lock, or if its peer is silent or too old. The next one may, so throughHolder tries until ctx ends.
-// Held reports its success.
-func (c *Cluster) throughHolder(ctx context.Context, e Edit) Result {
+// Held reports that the edit was made or has yielded, and the error is that of yield.
+func (c *Cluster) throughHolder(ctx context.Context, o *order, by audit.Author) (Result, error) {
+	e, began := o.edit, time.Now()
 	for retry := (backoff.Backoff{Min: lookPause, Max: time.Second}); retry.Wait(ctx); { // A free lock is acquired before the first try.
-		v, _ := c.Look(ctx, e.Lock) // After an error, the view has no holder.
-		if h := v.Lock(e.Lock).Holder; h != nil && h.Share == "" && (e.Kind == Pause || h.Reservation != nil) {
+		v, err := c.Look(ctx, e.Lock)
+		l := v.Lock(e.Lock)
+		h := l.Holder
+		usable := h != nil && h.Share == "" && (e.Kind == Pause || h.Reservation != nil)
+		if err != nil || o.known && !usable {
+			continue
+		}
+		switch m, confirmed, err := c.skim(only(e.Lock)).memo(ctx); {
+		case err != nil:
+			usable = usable && !o.known
+		case !o.known:
+			o.begin(l, m, c.Self, labelOf(e.String(), by), began)
+		case o.overtaken(m, time.Now()):
+			if usable = false; confirmed {
+				found, err := e.yield(m)
+				return Result{Found: found, Held: true}, err
+			}
+		}
+		if usable {
 			e.Token = algo.Token(h.Token)
+			asked := time.Now()
 			if r, err := c.atHolder(ctx, e); err == nil {
-				return Result{Found: r.Found, Held: true}
+				o.stored = asked
+				return Result{Found: r.Found, Held: true}, nil
 			}
 		}
 	}
-	return Result{}
+	return Result{}, nil
 }

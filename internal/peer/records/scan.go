@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/view"
 )
@@ -252,10 +253,27 @@ func (s *scan) silentVoters() []view.Silent {
 // read returns the text of a lock's memo. It is no older than the last one that was confirmed. It
 // reports whether there is a text that a majority has.
 func (c *Cluster) read(ctx context.Context, lock string) (text string, confirmed bool, err error) {
-	s := c.scan(algo.Query{Prefix: lock, Exact: true})
+	return c.scan(only(lock)).text(ctx)
+}
+
+// only returns the query for one lock.
+func only(lock string) algo.Query { return algo.Query{Prefix: lock, Exact: true} }
+
+// text is Cluster.read for a scan of one lock.
+func (s *scan) text(ctx context.Context) (text string, confirmed bool, err error) {
 	list, err := s.next(ctx)
 	if err = cmp.Or(err, s.doubt); err != nil || len(list) == 0 {
 		return "", false, err
 	}
-	return list[0].Text, c.Node.Confirms(s.copies[lock]), nil
+	return list[0].Text, s.Node.Confirms(s.copies[list[0].Lock]), nil
+}
+
+// memo is like text, but decodes the memo. An empty memo counts as confirmed.
+func (s *scan) memo(ctx context.Context) (m *memo.Memo, confirmed bool, err error) {
+	text, confirmed, err := s.text(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	m, err = s.Node.DecodeMemo(text)
+	return m, confirmed || text == "", err
 }

@@ -39,7 +39,8 @@ var (
 	ErrLeaseLength    = errors.New("the lease is too short or too long")
 	ErrNoReservations = errors.New("locks cannot be reserved")
 
-	ErrNoJob = errors.New("there is no job to run again")
+	ErrNoJob  = errors.New("there is no job to run again")
+	ErrPaused = errors.New("the job is paused")
 
 	ErrUnmanaged     = errors.New("the voters are fixed")
 	ErrRefusedChange = errors.New("the change is refused")
@@ -102,6 +103,7 @@ var kinds = []kind{
 	{ErrShared, connect.CodeFailedPrecondition, "SHARED"},
 	{ErrNotExclusive, connect.CodeFailedPrecondition, "NOT_EXCLUSIVE"},
 	{ErrNoJob, connect.CodeFailedPrecondition, "NO_JOB"},
+	{ErrPaused, connect.CodeFailedPrecondition, "PAUSED"},
 	{ErrNotesUnsupported, connect.CodeUnimplemented, "NOTES_UNSUPPORTED"},
 	{ErrNotShared, connect.CodeUnimplemented, "SHARING_UNSUPPORTED"},
 	{ErrNoReservations, connect.CodeUnimplemented, "RESERVATIONS_UNSUPPORTED"},
