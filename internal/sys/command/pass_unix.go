@@ -3,7 +3,6 @@
 package command
 
 import (
-	"slices"
 	"syscall"
 	"time"
 
@@ -16,8 +15,9 @@ const leastStopTime = 2 * time.Second
 
 func (r *runner) audience(s syscall.Signal) audience {
 	job := r.tree.survey()
+	moved := hasMoved(job, r.command, r.group)
 	for i, p := range job {
-		if p.group == r.command { // A command that shared our group may have made its own, as timeout does.
+		if moved && p.group == r.command {
 			job[i].group = r.group
 		}
 	}
@@ -26,8 +26,9 @@ func (r *runner) audience(s syscall.Signal) audience {
 
 // passToGroup passes a signal on to the command's whole group.
 func (r *runner) passToGroup(s syscall.Signal) {
+	moved := r.beside && hasMoved(r.tree.survey(), r.command, r.group)
 	r.send(s)
-	if r.beside && slices.ContainsFunc(r.tree.survey(), func(p process) bool { return p.group == r.command }) {
+	if moved {
 		_ = unix.Kill(-r.command, s) // The group may have ended just now.
 	}
 }

@@ -76,6 +76,9 @@ var otherTrees = []stopCase{
 	{"a worker that has left the group", "worker* task", "worker", "worker* task^", ""},
 	{"sudo for another user than root", "make* sudo*? job*?", "make job", "=", ""},
 	{"sudo with a terminal of its own", "make* sudo* sudo.2*^ job*^", "make", "=", ""},
+	{"a hidden task", "worker* sh hidden?", "worker", "=", "sh hidden"},
+	{"a hidden task behind a wrapper", "make* worker* hidden?", "make", "=", "hidden"},
+	{"only hidden workers", "deploy* hidden? sleep", "deploy hidden sleep", "", ""},
 	{"a shell that blocks signals", "make* sh# sleep", "make sh sleep", "", ""},
 }
 
@@ -96,6 +99,7 @@ func (s *standIns) parse(tree string) audience {
 		}
 		p := process{pid: slices.Index(*s, label) + 1, parent: parent, group: strings.Count(word, "^")}
 		p.name, _, _ = strings.Cut(label, ".")
+		p.hidden = p.name == "hidden"
 		p.handlers = uint64(strings.Count(word, "*")) << (unix.SIGTERM - 1)
 		p.blocked = uint64(strings.Count(word, "#")) << (unix.SIGTERM - 1)
 		if !strings.Contains(word, "?") {
@@ -167,6 +171,14 @@ func TestUntold(t *testing.T) {
 	}
 }
 
+func TestHasMoved(t *testing.T) {
+	for tree, want := range map[string]bool{"job": false, "timeout^ job^": true, "conch^ job": false, "sh job": false} {
+		if got := hasMoved(new(standIns).parse(tree).job, 1, 0); got != want {
+			t.Errorf("%s: got %t", tree, got)
+		}
+	}
+}
+
 func TestExecDropsNoHandler(t *testing.T) {
 	before := process{name: "python3", forked: true, handlers: 1<<31 - 1}
 	for _, now := range []process{{name: "python3"}, {name: "sleep"}} {
@@ -187,7 +199,6 @@ func TestReactions(t *testing.T) {
 		{process{name: "npm run serve", handlers: all}, "node", unix.SIGTERM, forwards},
 		{process{name: "make", handlers: all}, "bash", unix.SIGTERM, traps},
 		{process{name: "make", handlers: all}, "make", unix.SIGUSR1, manages},
-		{process{hidden: true}, "", unix.SIGTERM, traps},
 	} {
 		if got := newAudience([]process{c.process}, 0, c.signal, func(process) string { return c.file }).reactions[0]; got != c.want {
 			t.Errorf("%+v: the reaction is %d", c, got)

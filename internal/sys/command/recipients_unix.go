@@ -33,6 +33,13 @@ func isWrapper(name string) bool {
 	return slices.Contains([]string{"timeout", "sudo", "runuser", "su", "make", "gmake", "npm", "tini", "dumb-init"}, name)
 }
 
+// hasMoved reports whether a command that shared its caller's group has made a group of its own for
+// its work, as timeout does. Another runner also leaves the shared group, but its child stays there.
+func hasMoved(job []process, command, shared int) bool {
+	return command != shared && slices.ContainsFunc(job, func(p process) bool { return p.group == command }) &&
+		!slices.ContainsFunc(job, func(p process) bool { return p.parent == command && p.group == shared })
+}
+
 // audience is a job at one moment, with the reactions of its processes to one signal.
 type audience struct {
 	job       []process
@@ -50,7 +57,7 @@ func newAudience(job []process, group int, s syscall.Signal, program func(proces
 		case s == syscall.SIGTERM && p.group == group && isWrapper(p.name) && !isShell(file):
 			a.reactions[p.pid] = forwards
 		case file == "" || isShell(file):
-			if p.handles(s) || p.hidden {
+			if p.handles(s) {
 				a.reactions[p.pid] = traps
 			}
 		case p.group != group:
@@ -68,9 +75,11 @@ func (a audience) leftToWrapper(p process) bool {
 
 // recipients divides the group into the processes that get the signal now, and those that are spared:
 // the workers of a program that manages them, and what is left to a wrapper. Only SIGTERM is kept from
-// a worker that has a handler of its own.
+// a worker that has a handler of its own. Too little is known about hidden processes and their
+// descendants, so they are spared only along with others.
 func (a audience) recipients() (direct, spared []process) {
 	managed := make(map[int]bool) // processes whose children are workers
+	hidden := identities(family(a.job, func(p process) bool { return p.hidden }))
 	hasWorkers := false
 	for _, p := range a.job {
 		isWorker := managed[p.parent] && a.reactions[p.pid] != traps
@@ -78,7 +87,7 @@ func (a audience) recipients() (direct, spared []process) {
 		switch {
 		case p.group != a.group:
 		case isWorker && (a.signal == syscall.SIGTERM || !p.handles(a.signal)):
-			spared, hasWorkers = append(spared, p), true
+			spared, hasWorkers = append(spared, p), hasWorkers || !hidden[p.identity()]
 		case a.leftToWrapper(p):
 			spared = append(spared, p)
 		default:
@@ -94,7 +103,7 @@ func (a audience) recipients() (direct, spared []process) {
 }
 
 func (a audience) mayNoticeRepeat(p process) bool {
-	return p.group != a.group || a.reactions[p.pid] == traps || a.reactions[p.pid] == manages
+	return p.hidden || p.group != a.group || a.reactions[p.pid] == traps || a.reactions[p.pid] == manages
 }
 
 // termination is the record of a SIGTERM that was passed on. Each process gets that signal only once,

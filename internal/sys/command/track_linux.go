@@ -27,27 +27,36 @@ func (t *tracker) update(j job, all []process) {
 	t.handles.addHidden(t.known)
 }
 
-// killKnown kills the command's group, the known processes and their descendants. It reads only the
-// job's own processes, because a survey of a large machine can outlast the lease. It clears j.Group
-// if that number has become somebody else's. Gone says that the runner is.
+// killKnown kills the command's group, the known processes and their descendants, without a survey,
+// which can outlast the lease on a large machine. Gone says that the runner is.
 func (t *tracker) killKnown(j *job, gone bool, kill func([]process)) {
 	if !gone && j.keepsOrphans() {
 		kill([]process{{pid: -j.Group}})
 	}
-	// In other cases, a parent may be the only link to its children, so they are noted before the kill.
+	t.note(*j) // In other cases, a parent may be the only link to its children.
+	noted := t.known
+	kill(living(slices.Clone(noted)))
+	t.killGroup(j, gone, kill)
+	t.known, t.ending = slices.Concat(noted, t.known), true // The survey needs the sessions of the dead, too.
+	kill(j.hiddenGroups(t.known))
+}
+
+// killGroup kills the rest of the command's group: hidden processes, and young orphans with their
+// descendants. It clears j.Group instead if that number has become somebody else's.
+func (t *tracker) killGroup(j *job, gone bool, kill func([]process)) {
 	group := groupMembers(j.Group)
-	if j.isOtherGroup(group) {
-		j.Group, group = 0, nil
+	if j.Group == 0 || j.isOtherGroup(group) {
+		j.Group = 0
+		return
 	}
+	lived := slices.ContainsFunc(t.known, func(p process) bool { return !p.dead })
 	t.known = slices.Concat(t.known, group)
 	t.handles.addHidden(group)
 	t.note(*j)
-	t.ending = true
-	found := living(slices.Clone(t.known))
-	if j.Group != 0 && (gone || len(found) > 0) { // A job that has ended by itself must not be reported as killed.
-		kill([]process{{pid: -j.Group}})
+	// A job that has ended by itself must not be reported as killed.
+	if found := living(slices.Clone(t.known)); gone || lived || len(found) > 0 {
+		kill(append([]process{{pid: -j.Group}}, found...))
 	}
-	kill(append(j.hiddenGroups(t.known), found...))
 }
 
 // keepsOrphans reports whether the command runs as the leader of its group, under a runner whose

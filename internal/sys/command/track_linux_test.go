@@ -88,21 +88,25 @@ func TestKillKnown(t *testing.T) {
 	elsewhere.Session++
 	for _, j := range []job{earlier, elsewhere} {
 		new(tracker).killKnown(&j, true, func(list []process) {
-			if len(list) > 0 || j.Group != 0 {
+			if len(list) > 0 {
 				t.Fatalf("the keeper of %+v kills the strangers %v", j, pids(list))
 			}
 		})
+		if j.Group != 0 {
+			t.Error("the survey would go by the number of the strangers' group")
+		}
 	}
+	noted, _ := lookUp(pid)
 	var killed []int
-	new(tracker).killKnown(&ours, true, func(list []process) {
+	(&tracker{known: []process{noted}}).killKnown(&ours, true, func(list []process) {
 		for _, p := range list {
 			killed = append(killed, p.pid)
 			_ = unix.Kill(p.pid, unix.SIGKILL)
 			dies(t, max(p.pid, -p.pid))
 		}
 	})
-	if slices.Index(killed, -pid) != 0 || !slices.Contains(killed, daemon) {
-		t.Fatalf("the keeper kills %v, want the group %d and then the process %d", killed, pid, daemon)
+	if slices.Index(killed, pid) != 0 || !slices.Contains(killed, -pid) || !slices.Contains(killed, daemon) {
+		t.Fatalf("the keeper kills %v, want the noted process %d, then its group and the process %d", killed, pid, daemon)
 	}
 	_ = leader.Wait()
 }
