@@ -83,6 +83,10 @@ func TestScripts(t *testing.T) {
 	for name, script := range scripts {
 		t.Run(name, func(t *testing.T) { playScript(t, cluster+script) })
 	}
+	t.Run("an empty memo is read without delay while a voter is late", func(t *testing.T) {
+		playScript(t, "algorithm relay; ttl 12s; memos kept; memos removed; peers a b c; run; late c-a; request a; run;"+
+			"write a; run; write a; run; release a; request a; read a; run; + sees")
+	})
 	t.Run("a later caller takes over an admitted request", func(t *testing.T) {
 		playScript(t, "algorithm relay; ttl 12s; locks x x+; peers a b c; run; request a x; run; request b x 1/3; request c x 1/3; run;"+
 			"late a-b; release a x; run; request b x+ 1/3; cancel b x+; late; run; + does not use the number; status; + x: b is inside")
