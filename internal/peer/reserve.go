@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/gate"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -77,8 +78,6 @@ func (p *Peer) ReserveInStep(ctx context.Context, lock string, step algo.Token, 
 // Agent implements reserved.Source.
 func (p *Peer) Agent() *reserved.Agent { return p.agent }
 
-var errNobodyToAsk = fault.Errorf(fault.ErrSilent, "it is reserved, and the owner of a reservation cannot be asked: conch unlock --force ends the reservation")
-
 // steerReserved is Steer for a lock that a view shows as reserved (L8). It closes the reservation
 // before it ends a running step, so that no further step begins.
 func (a audited) steerReserved(ctx context.Context, lock string, h view.Holder, d node.Demand) (view.Holder, error) {
@@ -87,7 +86,7 @@ func (a audited) steerReserved(ctx context.Context, lock string, h view.Holder, 
 	case token != 0 && token != h.Token && token != r.Token:
 		return h, fmt.Errorf("%w, %d", fault.ErrOtherToken, h.Token)
 	case !d.End && h.IsReservation():
-		return h, errNobodyToAsk
+		return h, fault.Errorf(fault.ErrSilent, "it is reserved, and the owner of a reservation cannot be asked. To end the reservation: %s", words.ForceUnlock(lock, r.Token, "TEXT"))
 	case h.Silent:
 		return h, fmt.Errorf("%w: %s; try again when the lease of its step has ended", fault.ErrSilent, h.Peer)
 	case !d.End:

@@ -177,7 +177,8 @@ func (r *recovery) risks() string {
 		fmt.Fprintf(&text, "THE SURVIVORS ARE A MAJORITY, but version %d is undecided. Start them and try conch voters replace first. "+
 			"If it is refused because that version would have no majority, and the lost voters cannot come back, only a recovery helps.\n", r.plan.Undecided)
 	default:
-		text.WriteString("THE SURVIVORS ARE A MAJORITY. Start them and use conch voters replace, which risks nothing.\n")
+		text.WriteString("THE SURVIVORS ARE A MAJORITY. Start them and use conch voters replace, which risks nothing. " +
+			"But if conch status says that all locks wait for the records of the lost voters, only a recovery helps.\n")
 	}
 	fmt.Fprintf(&text, "%s becomes the only voter of a new cluster, with the records of %s. It votes %s after its start.\n\n",
 		r.Peer, countLocks(r.Locks), r.Abstains.Round(100*time.Millisecond))
@@ -192,7 +193,7 @@ func (r *recovery) risks() string {
 	if r.plan.Configuration.Reserves() {
 		text.WriteString("- Reservations that only the lost voters had are gone, so their locks can have two holders. " +
 			"Stop all work that relies on --lease or conch acquire before you start the peer.\n" +
-			"- Reservations that were released may come back. Find them with conch locks, and end them with conch unlock --force --now.\n")
+			"- Reservations that were released may come back. Find them with conch locks; conch why NAME says how to end one.\n")
 	}
 	for _, c := range r.plan.Damaged {
 		fmt.Fprintf(&text, "- The records of %s are damaged at %s, and are left out.\n", c.Damage, c.Name)

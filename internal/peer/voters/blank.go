@@ -49,7 +49,7 @@ func (s *Survey) recordsMissing(voters []view.Voter) string {
 	text := fmt.Sprintf("all locks wait, because too few voters know which locks are reserved: %s must first copy the records of the other voters",
 		words.List(s.blank(voters)))
 	if missing := s.missing(s.Configuration); len(missing) > 0 {
-		text += fmt.Sprintf(", but %s. Bring the missing voters back", s.describe(missing))
+		text += fmt.Sprintf(", but %s. Bring the missing voters back or, only if they are lost for good, use conch voters recover", s.describe(missing))
 	}
 	return text
 }

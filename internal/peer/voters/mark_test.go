@@ -40,7 +40,7 @@ func TestHealthWithABlankVoter(t *testing.T) {
 		{"a b c d e-", 0, 1, ""},
 		{"a b? c d", 1, 1, ""},
 		{"a b", -1, 0, "b must first copy the records"},
-		{"a b c-", -1, 0, "b must first copy the records of the other voters, but c is down"},
+		{"a b c-", -1, 0, "b must first copy the records of the other voters, but c is down. Bring the missing voters back or, only if they are lost for good, use conch voters recover"},
 		{"a b c- d-", -1, -1, "no majority: c and d are down"},
 	} {
 		s := surveyOf("pinned " + c.members)

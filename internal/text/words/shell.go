@@ -2,6 +2,7 @@ package words
 
 import (
 	"path/filepath"
+	"strconv"
 	"strings"
 	"unicode"
 )
@@ -29,4 +30,14 @@ func LockForShell(name string) string {
 		name = " " + name
 	}
 	return ForShell(name)
+}
+
+// ForceUnlock returns the command that ends one hold, and never a later one. If the token is 0, the
+// reader has to fill it in.
+func ForceUnlock(lock string, token uint64, reason string) string {
+	number := "TOKEN"
+	if token != 0 {
+		number = strconv.FormatUint(token, 10)
+	}
+	return "conch unlock " + LockForShell(lock) + " --force --token " + number + " --reason " + ForShell(reason)
 }
