@@ -17,7 +17,8 @@ type Advice struct {
 	Steps []Action `json:"steps,omitempty"`
 }
 
-// Action is something that an operator can do about a job.
+// Action is something that an operator can do about a job. If Conch has no command for it, To says
+// what to do, and Command is empty.
 type Action struct {
 	To      string `json:"to"`      // such as "To run it again"
 	Command string `json:"command"` // for a shell; COMMAND stands for the job's own command
@@ -29,7 +30,9 @@ func (j *Job) Explain(now time.Time) string {
 	a := j.Advice(now)
 	text, separator := a.What, " "
 	for _, s := range a.Steps {
-		text, separator = text+separator+s.To+": "+s.Command, ". "
+		if text, separator = text+separator+s.To, ". "; s.Command != "" {
+			text += ": " + s.Command
+		}
 	}
 	return text
 }
@@ -37,50 +40,62 @@ func (j *Job) Explain(now time.Time) string {
 // Advice returns the zero value if the job is ok or running. Times are in the zone of now.
 func (j *Job) Advice(now time.Time) Advice {
 	name := words.LockForShell(j.Name)
-	rerun := fmt.Sprintf("conch lock %s --rerun -- COMMAND", name)
 	switch {
 	case j.State == JobPaused && j.Pause != nil:
 		a := Advice{What: fmt.Sprintf("%s is paused %s.", j.Name, j.Pause.Describe(now))}
 		if j.Running != nil {
 			a.What += fmt.Sprintf(" It is still running on %s.", j.Running.Host())
-			a.Steps = []Action{{"To end that run", "conch unlock " + name + " --force --reason 'it is paused'"}}
+		} else if j.Unknown != nil {
+			a.What += fmt.Sprintf(" It may still be running on %s.", j.Unknown.Host())
+		}
+		if j.Running != nil || j.Unknown != nil {
+			a.Steps = []Action{j.endRun("To end that run", "it is paused")}
 		}
 		return Advice{a.What, append(a.Steps, Action{"To resume it", "conch jobs resume " + name})}
 	case j.State == JobHung && j.Running != nil:
-		end := "conch unlock " + name + " --force --reason 'it hangs'"
 		return Advice{
 			fmt.Sprintf("%s hangs: it has been running on %s for %s, so its next run is overdue. To limit its runs, use --max-time.", j.Name, j.Running.Host(), age.Format(j.Running.Took)),
-			[]Action{{"To end this run", end}, {"To stop the job everywhere", "conch jobs pause " + name + " --no-wait && " + end}},
+			[]Action{j.endRun("To end this run", "it hangs"), j.StopEverywhere()},
 		}
 	case j.Unknown != nil:
-		what := fmt.Sprintf("Cannot tell whether %s is still running: it began on %s %s, and some peers do not answer.", j.Name, j.Unknown.Host(), at(j.Unknown.At, now))
-		if j.State.Alarming() {
-			what = j.trouble(now) + " " + what
-		}
-		return Advice{what, []Action{{"To see which peers", "conch status"}}}
+		return j.unknownAdvice(now)
 	case j.ExhaustedKeys > 0 && (j.Running == nil || j.Running.Key != j.ExhaustedKey):
-		return Advice{j.trouble(now), j.keySteps()}
+		return j.rerunAdvice(now, j.keySteps())
 	case j.State.Alarming() && j.Running != nil:
 		return Advice{What: fmt.Sprintf("%s It has been running again on %s for %s.", j.trouble(now), j.Running.Host(), age.Format(j.Running.Took))}
 	case j.State == JobFailed:
-		return Advice{j.trouble(now), []Action{{"To run it again", rerun}}}
+		return j.rerunAdvice(now, j.rerunSteps("To run it again"))
 	case j.State == JobOverdue:
-		return Advice{j.trouble(now) + " Check that its scheduler starts it.", []Action{{"To run it now", rerun}}}
+		return j.rerunAdvice(now, j.rerunSteps("To run it now"))
 	}
 	return Advice{}
 }
 
-// keySteps says what to do about ExhaustedKey. A plain --rerun would take the job's latest key instead.
-func (j *Job) keySteps() []Action {
-	name, key, dashes := words.LockForShell(j.Name), words.ForShell(j.ExhaustedKey), ""
-	if strings.HasPrefix(j.ExhaustedKey, "-") {
-		dashes = "-- "
+// unknownAdvice is about a run that may be dead.
+func (j *Job) unknownAdvice(now time.Time) Advice {
+	cause, step := "gives no sign of life", Action{"To see the cause", "conch why " + words.LockForShell(j.Name)}
+	if r := j.Reservation; r != nil && r.Token == j.Token {
+		cause = fmt.Sprintf("has not renewed its lease for %s. Its lock is free in %s", age.Format(now.Sub(r.Renewed)), age.Format(r.Until.Sub(now)))
+		step = j.endRun("To end that run", "it is silent")
 	}
-	steps := []Action{{"To run that key again", fmt.Sprintf("conch lock %s --once %s --rerun -- COMMAND", name, key)}}
-	if j.ExhaustedKeys > 1 {
-		steps = append(steps, Action{fmt.Sprintf("To list all %d such keys", j.ExhaustedKeys), "conch jobs " + name + " --runs"})
+	what := fmt.Sprintf("Cannot tell whether %s is still running: it began on %s %s, and %s.", j.Name, j.Unknown.Host(), at(j.Unknown.At, now), cause)
+	if j.State.Alarming() {
+		what = j.trouble(now) + " " + what
 	}
-	return append(steps, Action{"To forget that key", fmt.Sprintf("conch jobs forget %s %s%s", name, dashes, key)})
+	return Advice{what, []Action{step}}
+}
+
+// rerunAdvice puts what may keep a job from running before the steps that run it.
+func (j *Job) rerunAdvice(now time.Time, steps []Action) Advice {
+	a := Advice{What: j.trouble(now)}
+	if r := j.Reservation; r != nil && j.Running == nil {
+		a.What += fmt.Sprintf(" Its lock is %s. Other starts wait until the owner releases the lock.", r.Explain(now))
+		a.Steps = []Action{{"To end the reservation", words.ForceUnlock(j.Name, r.Token, "the job has to run")}}
+	} else if j.State == JobOverdue {
+		a.What += " Check that its scheduler starts it, and that nobody else holds its lock."
+	}
+	a.Steps = append(a.Steps, steps...)
+	return a
 }
 
 // trouble says how a job has failed, or since when it is overdue.
@@ -90,7 +105,7 @@ func (j *Job) trouble(now time.Time) string {
 		return fmt.Sprintf("%s %s. The key %q has no attempts left.", j.Name, f.describe(now), j.ExhaustedKey)
 	case j.ExhaustedKeys > 0:
 		return fmt.Sprintf("%s has failed for the key %q, which has no attempts left.", j.Name, j.ExhaustedKey)
-	case j.Failing && f != nil && j.Attempts > 0 && j.AttemptsUsed >= j.Attempts && j.Running == nil:
+	case j.outOfAttempts():
 		return fmt.Sprintf("%s %s. It has no attempts left.", j.Name, f.describe(now))
 	case j.Failing && f != nil:
 		return fmt.Sprintf("%s %s.", j.Name, f.describe(now))

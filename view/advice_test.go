@@ -22,3 +22,51 @@ func TestAdviceForAFailedJob(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// A program that takes its lock itself fails under conch lock.
+func TestAdviceFitsWhoTakesTheLock(t *testing.T) {
+	const (
+		rerun  = "To run it again: conch lock x --rerun -- COMMAND"
+		either = "If job takes the lock itself, start it directly. " + rerun
+	)
+	for _, c := range []struct {
+		failure  view.Failure
+		attempts int
+		want     string
+	}{
+		{view.Failure{Run: view.Run{Program: "job", Took: 1}, Error: "no prices"}, 0, "(no prices). To run it again, start job directly"},
+		{view.Failure{Run: view.Run{Program: "job", Took: 1, Key: "k"}}, 1, "start job directly, after you have reset its attempts: conch jobs forget x k"},
+		{view.Failure{Run: view.Run{Program: "conch hold"}}, 0, "start the job's program directly"},
+		{view.Failure{Run: view.Run{Program: "job"}}, 0, either},
+		{view.Failure{Run: view.Run{Program: "job"}, ExitCode: 2, Error: "exit status 2"}, 0, either},
+		{view.Failure{Run: view.Run{Program: "job", Took: 1}, Error: "the command was told to stop"}, 0, "). " + rerun},
+		{view.Failure{Run: view.Run{Program: "job #12ab"}}, 0, "). " + rerun},
+		{view.Failure{Run: view.Run{Program: "job", By: "me@web1 (process 7, /bin/job)"}}, 0, "). " + rerun},
+	} {
+		j := view.Job{Name: "x", State: view.JobFailed, Failing: true, Failure: &c.failure, Attempts: c.attempts, AttemptsUsed: c.attempts}
+		if got := j.Explain(time.Now()); !strings.HasSuffix(got, c.want) {
+			t.Errorf("%+v:\n got %s\nwant %s", c.failure, got, c.want)
+		}
+	}
+}
+
+func TestAdviceEndsOnlyOneHold(t *testing.T) {
+	now, run := time.Now(), &view.Run{By: "web1"}
+	r := &view.Reservation{Token: 7, Label: "maintenance", Renewed: now.Add(-time.Minute), Until: now.Add(4 * time.Minute)}
+	for want, j := range map[string]view.Job{
+		"reserved for another 4m by maintenance": {State: view.JobOverdue, Reservation: r},
+		"Other starts wait":                      {State: view.JobFailed, Failing: true, Failure: new(view.Failure), Reservation: r},
+		"has not renewed its lease for 1m":       {State: view.JobUnknown, Unknown: run, Token: 7, Reservation: r},
+		"may still be running on web1":           {State: view.JobPaused, Pause: new(view.Pause), Unknown: run, Token: 7},
+		"still running on web1":                  {State: view.JobPaused, Pause: new(view.Pause), Running: run, Token: 7},
+	} {
+		j.Name = "x"
+		if a := j.Advice(now); !strings.Contains(a.What, want) || strings.Contains(a.What, "scheduler") || !strings.HasPrefix(a.Steps[0].Command, "conch unlock x --force --token 7 ") {
+			t.Errorf("got %+v, want %q and the token", a, want)
+		}
+	}
+	older := view.Job{Name: "x", State: view.JobHung, Running: run}
+	if got := older.Explain(now); strings.Count(got, "--token TOKEN") != 2 {
+		t.Errorf("with a peer that reports no token: %s", got)
+	}
+}

@@ -53,6 +53,8 @@ type Job struct {
 	// Reservation is set if the job's lock is reserved, as during a run with a long lease. With more than
 	// 1,000 reserved locks in the cluster, a long list has it only for some jobs.
 	Reservation *Reservation `json:"reservation,omitempty"`
+	// Token is that of the hold of Running or Unknown. It is 0 if the peer runs an earlier release.
+	Token uint64 `json:"token,omitempty"`
 }
 
 // NextRun returns Next, or the zero time if a pause makes the job skip that start.

@@ -1194,6 +1194,10 @@ components:
         succeededSince:
           description: "failing is set only because a key has no attempts left"
           type: boolean
+        token:
+          description: "of the hold of running or unknown; older peers leave it 0"
+          type: string
+          format: uint64
     Reservation:
       type: object
       description: "Reservation is a long lease or a detached lock."

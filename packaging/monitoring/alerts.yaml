@@ -128,20 +128,19 @@ groups:
           description: &failure >-
             {{ $of := printf "{job=%q, lock=%q, lock!='other'}" $labels.job $labels.lock }}
             {{- $name := $labels.lock | reReplaceAll `'` `'\''` | reReplaceAll `.*[^\pL\pN_@%+=:,./-].*` `'$0'` }}
-            {{- $key := "" }}
             {{- with printf "conch_job_consecutive_failures%s > 0" $of | query }}
             {{- $count := . | first | value }}
             {{- with printf "topk(1, conch_job_last_failure_timestamp_seconds%s)" $of | query }}{{ with first . -}}
             {{ $labels.lock }} failed{{ if gt $count 1.0 }} {{ $count }} times, last{{ end }} on {{ .Labels.host }}, in a run that began
             at {{ .Value | humanizeTimestamp }}{{ with .Labels.exit_code }} (exit code {{ . }}){{ end }}.
             {{- end }}{{ end }}
-            {{- else }}{{ if printf "conch_job_failing%s > 0" $of | query }}{{ $key = " --once KEY" -}}
+            {{- else }}{{ if printf "conch_job_failing%s > 0" $of | query -}}
             A key has no attempts left; conch jobs names it.
-            {{- else }}conch jobs shows its last success and failure. Check that its scheduler starts it.{{ end }}{{ end }}
+            {{- else }}conch jobs shows its last success and failure. Check that its scheduler starts it, and that nobody else holds its lock.{{ end }}{{ end }}
             {{ if eq $labels.lock "other" }}The name "other" stands for all jobs without a label.
             {{- else }}To see its runs: conch jobs {{ $name }} --runs.
-            To stop it everywhere: conch jobs pause {{ $name }} --no-wait && conch unlock {{ $name }} --force --reason TEXT.
-            To run it again: conch lock {{ $name }}{{ $key }} --rerun -- COMMAND{{ end }}
+            To pause it: conch jobs pause {{ $name }}.
+            To see how to run it again: conch jobs {{ $name }}{{ end }}
 
       - alert: ConchJobHung
         expr: max by (job, lock) (conch_job_state{state="hung"}) > 0
@@ -152,8 +151,7 @@ groups:
           description: >-
             {{ $name := $labels.lock | reReplaceAll `'` `'\''` | reReplaceAll `.*[^\pL\pN_@%+=:,./-].*` `'$0'` -}}
             conch jobs shows where it runs. To limit its runs, use --max-time.
-            To end this run: conch unlock {{ $name }} --force --reason 'it hangs'.
-            To stop the job everywhere: conch jobs pause {{ $name }} --no-wait && conch unlock {{ $name }} --force --reason 'it hangs'
+            To get the command that ends this run: conch jobs {{ $name }}
 
       # A job that starts again soon is never overdue for long. This alert lasts for an hour after the
       # missed run was noticed.

@@ -208,22 +208,22 @@ tests:
           - exp_labels: {severity: warning, job: conch, lock: export}
             exp_annotations:
               summary: A run of job export has failed.
-              description: "export failed 3 times, last on web2, in a run that began at 1970-01-01 03:00:00 +0000 UTC (exit code 2). To see its runs: conch jobs export --runs. To stop it everywhere: conch jobs pause export --no-wait && conch unlock export --force --reason TEXT. To run it again: conch lock export --rerun -- COMMAND"
+              description: "export failed 3 times, last on web2, in a run that began at 1970-01-01 03:00:00 +0000 UTC (exit code 2). To see its runs: conch jobs export --runs. To pause it: conch jobs pause export. To see how to run it again: conch jobs export"
           - exp_labels: {severity: warning, job: conch, lock: invoices}
             exp_annotations:
               summary: A run of job invoices has failed.
-              description: "A key has no attempts left; conch jobs names it. To see its runs: conch jobs invoices --runs. To stop it everywhere: conch jobs pause invoices --no-wait && conch unlock invoices --force --reason TEXT. To run it again: conch lock invoices --once KEY --rerun -- COMMAND"
+              description: "A key has no attempts left; conch jobs names it. To see its runs: conch jobs invoices --runs. To pause it: conch jobs pause invoices. To see how to run it again: conch jobs invoices"
       - alertname: ConchJobOverdue
         eval_time: 15m
         exp_alerts:
           - exp_labels: {severity: critical, job: conch, lock: report}
             exp_annotations:
               summary: Job report is overdue.
-              description: "conch jobs shows its last success and failure. Check that its scheduler starts it. To see its runs: conch jobs report --runs. To stop it everywhere: conch jobs pause report --no-wait && conch unlock report --force --reason TEXT. To run it again: conch lock report --rerun -- COMMAND"
+              description: "conch jobs shows its last success and failure. Check that its scheduler starts it, and that nobody else holds its lock. To see its runs: conch jobs report --runs. To pause it: conch jobs pause report. To see how to run it again: conch jobs report"
           - exp_labels: {severity: critical, job: conch, lock: other}
             exp_annotations:
               summary: Job other is overdue.
-              description: conch jobs shows its last success and failure. Check that its scheduler starts it. The name "other" stands for all jobs without a label.
+              description: conch jobs shows its last success and failure. Check that its scheduler starts it, and that nobody else holds its lock. The name "other" stands for all jobs without a label.
 
   - name: the commands in the alerts can be pasted into a shell, whatever the job's name is
     interval: 1m
@@ -238,14 +238,14 @@ tests:
           - exp_labels: {severity: critical, job: conch, lock: daily report}
             exp_annotations:
               summary: Job daily report is overdue.
-              description: "conch jobs shows its last success and failure. Check that its scheduler starts it. To see its runs: conch jobs 'daily report' --runs. To stop it everywhere: conch jobs pause 'daily report' --no-wait && conch unlock 'daily report' --force --reason TEXT. To run it again: conch lock 'daily report' --rerun -- COMMAND"
+              description: "conch jobs shows its last success and failure. Check that its scheduler starts it, and that nobody else holds its lock. To see its runs: conch jobs 'daily report' --runs. To pause it: conch jobs pause 'daily report'. To see how to run it again: conch jobs 'daily report'"
       - alertname: ConchJobHung
         eval_time: 5m
         exp_alerts:
           - exp_labels: {severity: critical, job: conch, lock: "today's $(job)"}
             exp_annotations:
               summary: A run of job today's $(job) has lasted so long that the next one is overdue.
-              description: "conch jobs shows where it runs. To limit its runs, use --max-time. To end this run: conch unlock 'today'\\''s $(job)' --force --reason 'it hangs'. To stop the job everywhere: conch jobs pause 'today'\\''s $(job)' --no-wait && conch unlock 'today'\\''s $(job)' --force --reason 'it hangs'"
+              description: "conch jobs shows where it runs. To limit its runs, use --max-time. To get the command that ends this run: conch jobs 'today'\\''s $(job)'"
       - alertname: ConchJobPausedLong
         eval_time: 5m
         exp_alerts:

@@ -71,7 +71,7 @@ func Unlock() *cobra.Command {
 			"A lock from --lease or conch acquire stays reserved for the rest of its time, even if its owner\n" +
 			"is dead. --now frees the lock at once. If the work has not stopped, the lock then has two holders.\n\n" +
 			"The exit code is 1 if no hold was ended, and 69 if no peer answers.",
-		Example: "  conch unlock --force nightly-report --reason 'it has hung since midnight'",
+		Example: "  conch unlock --force nightly-report --token 17 --reason 'it has hung since midnight'",
 		Args:    cobra.MatchAll(oneLock(&o.lock), o.checkAuthor, o.checkForce),
 		RunE:    o.local.Asking(o.runUnlock),
 	}
@@ -122,6 +122,9 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	}
 	if h.Reservation == nil {
 		exit.Ignored(cmd, "for a lock that is not reserved: the lock is free when its lease has ended", "now")
+	} else if r := h.Reservation; o.now && r.RenewedRecently(time.Now()) {
+		exit.Warn(cmd, "the owner took or renewed lock %q only %s ago, so it may still be working beside the next holder. Make sure that %s has stopped",
+			o.lock, age.Format(time.Since(r.Renewed)), cmp.Or(r.Label, "the owner"))
 	}
 	if o.json {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(h)
@@ -151,9 +154,8 @@ func (o *steerOptions) endedReservation(h view.Holder) string {
 	case o.now:
 		return fmt.Sprintf("%s: removed %s. The lock is free when the step at peer %s has ended, in %s at the latest.", o.lock, whose, h.Peer, show.Precise(time.Until(h.Deadline)))
 	}
-	return fmt.Sprintf("%s: ending %s. The lock is free when the owner releases it, or in %s.\n"+
-		"If the owner's work has stopped: conch unlock --force %s --now --token %d --reason %s",
-		o.lock, whose, age.Format(time.Until(r.Until)), words.LockForShell(o.lock), r.Token, words.ForShell(o.request.Reason))
+	return fmt.Sprintf("%s: ending %s. The lock is free when the owner releases it, or in %s.\n%s",
+		o.lock, whose, age.Format(time.Until(r.Until)), show.FreeNow(o.lock, r.Token, o.request.Reason))
 }
 
 // steered gives a refusal of the peer's its exit code: a peer was there.

@@ -143,8 +143,8 @@ func jobState(j *view.Job, at time.Time) string {
 	if j.AttemptsUsed > 0 && j.Attempts > 0 {
 		text += fmt.Sprintf(", attempt %d of %d", j.AttemptsUsed, j.Attempts)
 	}
-	if j.Reservation != nil {
-		text += ", " + Text(j.Reservation.Explain(at))
+	if j.Reservation != nil && j.Running == nil && j.Unknown == nil {
+		text += ", reserved"
 	}
 	return text
 }

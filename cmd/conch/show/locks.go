@@ -37,6 +37,24 @@ func Locks(out io.Writer, v *view.View) {
 	}
 }
 
+// mostLocks is how many locks the status lists.
+const mostLocks = 20
+
+// locksInBrief is Locks for conch status. Of many locks, it lists those with the most waiters.
+func locksInBrief(out io.Writer, v *view.View) {
+	if len(v.Locks) <= mostLocks {
+		Locks(out, v)
+		return
+	}
+	few, atLeast := *v, ""
+	byWaiters := func(a, b view.Lock) int { return cmp.Compare(len(b.Waiters)+b.More, len(a.Waiters)+a.More) }
+	few.Locks, few.More = slices.SortedStableFunc(slices.Values(v.Locks), byWaiters)[:mostLocks], 0
+	if Locks(out, &few); v.More > 0 {
+		atLeast = "at least "
+	}
+	fmt.Fprintf(out, "and %s%d more; see conch locks\n", atLeast, len(v.Locks)-mostLocks+v.More)
+}
+
 // lockRows writes a row for each holder of a lock, or one if it has none.
 func lockRows(w io.Writer, l *view.Lock, v *view.View) {
 	at, name, waiting := v.At, l.Name, fmt.Sprint(len(l.Waiters)+l.More)
@@ -124,6 +142,8 @@ func Why(out io.Writer, v *view.View, name string) {
 		fmt.Fprintf(out, "  lease  %s\n", leaseText(h, v.At))
 		if h.Ended != "" {
 			fmt.Fprintf(out, "  ended  %s\n", h.Ended)
+		} else if len(l.Waiters) > 0 && !h.Silent && !h.Leads && !h.Deadline.IsZero() {
+			fmt.Fprintf(out, "If the holder is stuck: %s\n", words.ForceUnlock(name, h.Token, "TEXT"))
 		}
 	case l.Lent != nil:
 		fmt.Fprintf(out, "%s is %s\n", name, l.Explain(v.At))
@@ -177,7 +197,12 @@ func whyReserved(out io.Writer, v *view.View, l *view.Lock) {
 	if l.Blocked != "" {
 		fmt.Fprintln(out, l.Blocked)
 	}
-	fmt.Fprintf(out, "If its work has stopped: conch unlock --force %s --now --reason TEXT\n", words.LockForShell(l.Name))
+	fmt.Fprintf(out, "To end it safely: %s\n%s\n", words.ForceUnlock(l.Name, r.Token, "TEXT"), FreeNow(l.Name, r.Token, "TEXT"))
+}
+
+// FreeNow offers --now, which can give a lock two holders. It may only follow the plain forced unlock.
+func FreeNow(lock string, token uint64, reason string) string {
+	return "If the lock stays reserved, and you know that the owner's work has stopped: " + words.ForceUnlock(lock, token, reason) + " --now"
 }
 
 // whyShared writes who shares a lock.

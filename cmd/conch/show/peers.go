@@ -15,7 +15,7 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// Status writes the health of a peer, who is there, and all locks.
+// Status writes the health of a peer, who is there, and the locks.
 func Status(out io.Writer, s *conch.Status, v *view.View) error {
 	var algorithm string
 	if s.Algorithm != "relay" {
@@ -31,7 +31,7 @@ func Status(out io.Writer, s *conch.Status, v *view.View) error {
 		return err
 	}
 	fmt.Fprintln(out)
-	Locks(out, v)
+	locksInBrief(out, v)
 	return nil
 }
 

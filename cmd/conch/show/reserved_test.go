@@ -27,16 +27,53 @@ my db   (reserved)  20m  21m    7      0        build-17
 deploy is reserved by build-17 (for 20m so far), and was last renewed 9m ago.
 It is free in 21m, unless it is renewed.
   token  7
-If its work has stopped: conch unlock --force deploy --now --reason TEXT
+To end it safely: conch unlock deploy --force --token 7 --reason TEXT
+If the lock stays reserved, and you know that the owner's work has stopped: conch unlock deploy --force --token 7 --reason TEXT --now
 reserved for another 21m by build-17
 my db is reserved by build-17 (for 20m so far), and was last renewed 9m ago.
 It is free in 21m, unless it is renewed.
   token  7
   step   at b for 1s, with token 9: migrate
-If its work has stopped: conch unlock --force 'my db' --now --reason TEXT
+To end it safely: conch unlock 'my db' --force --token 7 --reason TEXT
+If the lock stays reserved, and you know that the owner's work has stopped: conch unlock 'my db' --force --token 7 --reason TEXT --now
 held by migrate at peer b for 1s; reserved for another 21m by build-17
 `
 	if got.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", &got, want)
+	}
+}
+
+func TestLeaseDoesNotWidenJobs(t *testing.T) {
+	table := func(j view.Job) string {
+		var out strings.Builder
+		if err := Jobs(&out, &view.Jobs{Jobs: []view.Job{j}}); err != nil {
+			t.Fatal(err)
+		}
+		return out.String()
+	}
+	j := view.Job{Name: "report", State: view.JobRunning, Running: new(view.Run)}
+	plain := table(j)
+	j.Reservation = &view.Reservation{Label: "deploy@web1 (process 4711, /usr/local/bin/report.sh)"}
+	if got := table(j); got != plain {
+		t.Errorf("got\n%swant\n%s", got, plain)
+	}
+	j.State, j.Running = view.JobOK, nil
+	if got := table(j); !strings.Contains(got, "  ok, reserved  ") {
+		t.Errorf("a job that has to wait:\n%s", got)
+	}
+}
+
+func TestStatusOfManyLocks(t *testing.T) {
+	v := &view.View{More: 5}
+	for i := range 1000 {
+		v.Locks = append(v.Locks, view.Lock{Name: fmt.Sprint("order/", i), Holder: &view.Holder{Reservation: new(view.Reservation)}})
+	}
+	v.Locks[900].Waiters = []view.Waiter{{Peer: "a"}}
+	var out strings.Builder
+	if err := Status(&out, new(view.Status), v); err != nil {
+		t.Fatal(err)
+	}
+	if got := out.String(); strings.Count(got, "\n") > 30 || !strings.Contains(got, "order/900 ") || !strings.Contains(got, "and at least 985 more") {
+		t.Error(got)
 	}
 }

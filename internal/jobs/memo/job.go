@@ -46,7 +46,7 @@ func (m *Memo) job(name string, holder algo.Token, now time.Time, successes []su
 	}
 	if r, ok := m.Begun(holder); ok {
 		r.Took = max(0, now.Sub(r.At))
-		j.Running, latest = &r, &r
+		j.Running, j.Token, latest = &r, uint64(holder), &r
 	}
 	j.Pause, j.Attempts = decodePause(m.pause(now), now), int(m.kept.GetLimit().GetAttempts())
 	j.Unchecked = m.unchecked(now)

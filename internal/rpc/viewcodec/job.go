@@ -15,7 +15,7 @@ func EncodeJob(j *view.Job) *conchv1.Job {
 		Cron: j.Cron, Next: EncodeTime(j.Next), Missed: uint32(j.Missed), LastMissed: EncodeTime(j.LastMissed), Warning: j.Warning,
 		State: string(j.State), Attempts: uint32(j.Attempts), AttemptsUsed: uint32(j.AttemptsUsed), Unchecked: encodeRun(j.Unchecked),
 		Unknown: encodeRun(j.Unknown), ExhaustedKeys: uint32(j.ExhaustedKeys), ExhaustedKey: j.ExhaustedKey,
-		Reservation: encodeReservation(j.Reservation),
+		Reservation: encodeReservation(j.Reservation), Token: j.Token,
 	}
 	if p := j.Pause; p != nil {
 		to.Pause = &conchv1.Pause{By: p.By, Reason: p.Reason, Since: EncodeTime(p.Since), Until: EncodeTime(p.Until), Overlong: p.Overlong}
@@ -41,7 +41,7 @@ func DecodeJob(j *conchv1.Job) view.Job {
 		Missed: int(j.GetMissed()), LastMissed: DecodeTime(j.GetLastMissed()), Warning: j.GetWarning(),
 		State: view.JobState(j.GetState()), Attempts: int(j.GetAttempts()), AttemptsUsed: int(j.GetAttemptsUsed()), Unchecked: decodeRun(j.GetUnchecked()),
 		Unknown: decodeRun(j.GetUnknown()), ExhaustedKeys: int(j.GetExhaustedKeys()), ExhaustedKey: j.GetExhaustedKey(),
-		Reservation: decodeReservation(j.GetReservation()),
+		Reservation: decodeReservation(j.GetReservation()), Token: j.GetToken(),
 	}
 	if p := j.GetPause(); p != nil {
 		to.Pause = &view.Pause{By: p.GetBy(), Reason: p.GetReason(), Since: DecodeTime(p.GetSince()), Until: DecodeTime(p.GetUntil()), Overlong: p.GetOverlong()}

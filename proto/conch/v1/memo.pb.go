@@ -943,6 +943,7 @@ type Job struct {
 	ExhaustedKey   string                 `protobuf:"bytes,24,opt,name=exhausted_key,json=exhaustedKey,proto3" json:"exhausted_key,omitempty"`        // the latest of them
 	Reservation    *Reservation           `protobuf:"bytes,25,opt,name=reservation,proto3" json:"reservation,omitempty"`                              // of the job's lock
 	SucceededSince bool                   `protobuf:"varint,26,opt,name=succeeded_since,json=succeededSince,proto3" json:"succeeded_since,omitempty"` // failing is set only because a key has no attempts left
+	Token          uint64                 `protobuf:"varint,27,opt,name=token,proto3" json:"token,omitempty"`                                         // of the hold of running or unknown; older peers leave it 0
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1157,6 +1158,13 @@ func (x *Job) GetSucceededSince() bool {
 		return x.SucceededSince
 	}
 	return false
+}
+
+func (x *Job) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
 }
 
 // Reservation is a long lease or a detached lock.
@@ -1469,7 +1477,7 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x06cutoff\x18\x04 \x01(\fR\x06cutoff\x12\x19\n" +
 	"\blast_key\x18\x05 \x01(\tR\alastKey\x12\x16\n" +
 	"\x06newest\x18\x06 \x01(\fR\x06newest\x12\x1a\n" +
-	"\breopened\x18\a \x01(\fR\breopened\"\xae\a\n" +
+	"\breopened\x18\a \x01(\fR\breopened\"\xc4\a\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bschedule\x18\x02 \x01(\tR\bschedule\x12'\n" +
@@ -1498,7 +1506,8 @@ const file_conch_v1_memo_proto_rawDesc = "" +
 	"\x0eexhausted_keys\x18\x17 \x01(\rR\rexhaustedKeys\x12#\n" +
 	"\rexhausted_key\x18\x18 \x01(\tR\fexhaustedKey\x127\n" +
 	"\vreservation\x18\x19 \x01(\v2\x15.conch.v1.ReservationR\vreservation\x12'\n" +
-	"\x0fsucceeded_since\x18\x1a \x01(\bR\x0esucceededSince\"\xe9\x01\n" +
+	"\x0fsucceeded_since\x18\x1a \x01(\bR\x0esucceededSince\x12\x14\n" +
+	"\x05token\x18\x1b \x01(\x04R\x05token\"\xe9\x01\n" +
 	"\vReservation\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x120\n" +

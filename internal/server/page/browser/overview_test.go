@@ -157,7 +157,7 @@ func TestReservation(t *testing.T) {
 	t.Parallel()
 	o := withPast(t, 8)
 	o.shell("conch acquire deploy --for 30m --owner build-17 --label '<b id=markup>release 17'")
-	o.wait(`/reserved\s*<b id=markup>release 17\s+29m left/.test(document.querySelector("#locks").innerText)`)
+	o.wait(`/reserved\s*<b id=markup>release 17\s+for \d+s, 29m left/.test(document.querySelector("#locks").innerText)`)
 	o.wait(`document.querySelectorAll(".holders li").length == 1`)
 	o.hold("web2", "lock", "deploy", "the migration", "--owner", "build-17")
 	o.says("#locks", "the migration at web2")

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/sys/backoff"
-	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -71,22 +70,12 @@ func historyOf(s Source, job string) question {
 		if j := history.Job; j != nil {
 			d := digest(*j, history.At.Local())
 			if j.State != view.JobPaused && j.State != view.JobHung { // Their advice covers that.
-				d.Steps = append(d.Steps, stop(j))
+				d.Steps = append(d.Steps, j.StopEverywhere())
 			}
 			n.Digests = map[string]Digest{j.Name: d}
 		}
 		return n, err == nil
 	}
-}
-
-// stop says how to stop a job, which may do harm without being in trouble itself.
-func stop(j *view.Job) view.Action {
-	name := words.LockForShell(j.Name)
-	command := "conch jobs pause " + name
-	if j.Running != nil {
-		command += " --no-wait && conch unlock " + name + " --force --reason 'it is paused'"
-	}
-	return view.Action{To: "To stop the job everywhere", Command: command}
 }
 
 // poll repeats a question until the context ends: the longer the answer takes, the less often. A source

@@ -16,6 +16,7 @@ export interface Holder {
 export interface Reservation {
   token: number;
   label?: string;
+  since: string;
   until: string;
   ended?: string;
 }

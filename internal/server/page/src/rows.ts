@@ -35,8 +35,8 @@ function holdersCell(lock: Lock, live: Live): Cell {
   ]))];
 }
 
-function reservationLine({ label = "", until, token, ended }: Reservation, live: Live): Node {
-  const facts = [`${duration(-live.age(until))} left`, `token ${token}`, ended && `cannot be renewed: ${ended}`].filter(Boolean);
+function reservationLine({ label = "", since, until, token, ended }: Reservation, live: Live): Node {
+  const facts = [`for ${duration(live.age(since))}`, `${duration(-live.age(until))} left`, `token ${token}`, ended && `cannot be renewed: ${ended}`].filter(Boolean);
   return h("li", {}, badge(ended ? "warn" : "busy", "reserved"), label, h("small", {}, facts.join(", ")));
 }
 

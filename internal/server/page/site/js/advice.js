@@ -5,6 +5,9 @@ export function advice(remarks, steps) {
     return parts.length > 0 ? [h("div", { class: "advice" }, ...parts)] : [];
 }
 function step({ to, command }) {
+    if (command === "") {
+        return h("p", { class: "step" }, h("span", {}, `${to}.`));
+    }
     const button = h("button", { type: "button", class: "copy", "aria-label": `Copy ${command}` }, confirmations.get(command) ?? "Copy");
     return h("p", { class: "step" }, h("span", {}, `${to}:`), h("span", { class: "command" }, h("code", {}, command), button));
 }

@@ -25,8 +25,8 @@ function holdersCell(lock, live) {
             ...(holder.reservation?.token === holder.token ? [] : [holderLine(holder, live)]),
         ]))];
 }
-function reservationLine({ label = "", until, token, ended }, live) {
-    const facts = [`${duration(-live.age(until))} left`, `token ${token}`, ended && `cannot be renewed: ${ended}`].filter(Boolean);
+function reservationLine({ label = "", since, until, token, ended }, live) {
+    const facts = [`for ${duration(live.age(since))}`, `${duration(-live.age(until))} left`, `token ${token}`, ended && `cannot be renewed: ${ended}`].filter(Boolean);
     return h("li", {}, badge(ended ? "warn" : "busy", "reserved"), label, h("small", {}, facts.join(", ")));
 }
 function holderLine(holder, live) {

@@ -1,0 +1,108 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/conchlock/conch/internal/text/words"
+)
+
+// This file has the commands of a job's Advice. None of them can give the lock two holders.
+
+// endRun returns the step that ends the open run of a job, and no later one.
+func (j *Job) endRun(to, reason string) Action {
+	if j.Token == 0 {
+		to += ", with the token that conch why shows"
+	}
+	return Action{to, words.ForceUnlock(j.Name, j.Token, reason)}
+}
+
+// StopEverywhere says how to pause the job and end its run.
+func (j *Job) StopEverywhere() Action {
+	stop := Action{"To stop the job everywhere", "conch jobs pause " + words.LockForShell(j.Name)}
+	if j.Running == nil && j.Unknown == nil {
+		return stop
+	}
+	end := j.endRun(stop.To, "it is paused")
+	return Action{end.To, stop.Command + " --no-wait && " + end.Command}
+}
+
+// These match what only conch lock records: a checksum of the arguments in Program, and the path of
+// the command in By.
+var (
+	withChecksum = regexp.MustCompile(` #[0-9a-f]{4}$`)
+	withPath     = regexp.MustCompile(`\(process \d+, .*[/\\]`)
+)
+
+// These texts in a record show which command has written it. Released commands store no other sign.
+const (
+	holdProgram    = "conch hold"
+	commandFailure = "the command "
+)
+
+// starter says who may have taken the job's lock: conch lock, the program itself, or either.
+func (j *Job) starter() (program string, command, itself bool) {
+	r, f := cmp.Or(j.Success, new(Run)), new(Failure)
+	if j.Failure != nil && (j.Success == nil || j.State == JobFailed) {
+		r, f = &j.Failure.Run, j.Failure
+	}
+	switch _, ended := f.End(); {
+	case r.Program == holdProgram:
+		return "the job's program", false, true
+	case r.Program == "", withChecksum.MatchString(r.Program), withPath.MatchString(r.By), strings.HasPrefix(f.Error, commandFailure):
+		return r.Program, true, false
+	default:
+		return r.Program, !ended || f.ExitCode != 0, true
+	}
+}
+
+// rerunSteps says how to run a job again. A program that takes the lock itself cannot run under
+// conch lock, and gets further attempts only if its key is forgotten.
+func (j *Job) rerunSteps(to string) (steps []Action) {
+	once, spent := "", j.ExhaustedKey
+	if spent != "" { // A plain --rerun would take the job's latest key instead.
+		once = " --once " + words.ForShell(spent)
+	} else if j.outOfAttempts() {
+		spent = j.Failure.Key
+	}
+	program, command, itself := j.starter()
+	if itself {
+		start := Action{To: fmt.Sprintf("%s, start %s directly", to, program)}
+		if command {
+			start.To = fmt.Sprintf("If %s takes the lock itself, start it directly", program)
+		}
+		if spent != "" {
+			start = Action{start.To + ", after you have reset its attempts", j.forget(spent)}
+		}
+		steps = append(steps, start)
+	}
+	if command {
+		steps = append(steps, Action{to, fmt.Sprintf("conch lock %s%s --rerun -- COMMAND", words.LockForShell(j.Name), once)})
+	}
+	return steps
+}
+
+// outOfAttempts reports whether the latest run has failed, and was the last one allowed for its key.
+func (j *Job) outOfAttempts() bool {
+	return j.Failing && j.Failure != nil && j.Attempts > 0 && j.AttemptsUsed >= j.Attempts && j.Running == nil
+}
+
+// keySteps says what to do about ExhaustedKey.
+func (j *Job) keySteps() []Action {
+	steps := j.rerunSteps("To run that key again")
+	if j.ExhaustedKeys > 1 {
+		steps = append(steps, Action{fmt.Sprintf("To list all %d such keys", j.ExhaustedKeys), "conch jobs " + words.LockForShell(j.Name) + " --runs"})
+	}
+	return append(steps, Action{"To forget that key", j.forget(j.ExhaustedKey)})
+}
+
+// forget returns the command that forgets a key.
+func (j *Job) forget(key string) string {
+	dashes := ""
+	if strings.HasPrefix(key, "-") {
+		dashes = "-- "
+	}
+	return fmt.Sprintf("conch jobs forget %s %s%s", words.LockForShell(j.Name), dashes, words.ForShell(key))
+}
