@@ -123,8 +123,11 @@ func (o *pauseOptions) store(ctx context.Context, cmd *cobra.Command, c *client.
 
 // awaitRun waits until the run that was in progress when the pause was stored has ended.
 func (o *pauseOptions) awaitRun(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
-	cmd.PrintErrf("The pause of %s is stored, so no further run begins. Waiting for the current run or reservation to end.\n"+
-		"To end it now: conch unlock %s --force --reason TEXT\n", o.lock, words.LockForShell(o.lock))
+	cmd.PrintErrf("The pause of %s is stored, so no further run begins. Waiting for the current run or reservation to end.\n", o.lock)
+	v, _ := exit.Within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, o.lock) })
+	if h := v.Lock(o.lock).Holder; h != nil { // After an error, the view has no holder.
+		cmd.PrintErrf("To end it: %s\n", words.ForceUnlock(o.lock, h.Token, "it is paused"))
+	}
 	_, err := c.PauseJob(ctx, o.lock, 0, o.length, o.request)
 	switch {
 	case err == nil:

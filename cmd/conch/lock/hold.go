@@ -130,8 +130,8 @@ func runHold(cmd *cobra.Command, o *lockOptions, typed string) error {
 		_ = hold.Unlock() // The loss is reported already.
 		from.Close()
 	} else if left := time.Until(hold.Deadline()); left > longStopTime && o.reserve.lease != 0 {
-		o.say(fmt.Sprintf("standard input is still open, so lock %q stays reserved for %s; when the work has stopped: conch unlock --force %s --now --token %d --reason TEXT",
-			name, age.Format(left), words.LockForShell(name), hold.Token()))
+		o.say(fmt.Sprintf("standard input is still open, so lock %q stays reserved for %s. To see how to free it: conch why %s",
+			name, age.Format(left), words.LockForShell(name)))
 	}
 	return ended
 }
