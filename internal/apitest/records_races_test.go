@@ -16,14 +16,15 @@ import (
 	"github.com/conchlock/conch/internal/sys/env"
 )
 
-// tampered is a voter's store whose pages a test can delay or change.
+// tampered is a voter's store whose pages a test can delay or change. A delay causes no timeout, as on
+// a machine that was suspended.
 type tampered struct {
 	records.Store
 	list func(list func() (algo.Page, error)) (algo.Page, error)
 }
 
 func (s tampered) List(ctx context.Context, q algo.Query) (algo.Page, error) {
-	return s.list(func() (algo.Page, error) { return s.Store.List(ctx, q) })
+	return s.list(func() (algo.Page, error) { return s.Store.List(context.WithoutCancel(ctx), q) })
 }
 
 // A voter reads a text whose removal it has missed, and hears from the others only after the erasure.

@@ -42,7 +42,7 @@ func (w *World) MoveTo(machine, addr string) {
 	w.links.Unplug(w.addrOf(machine))
 	delete(w.ports, w.addrOf(machine))
 	w.moved[machine] = addr
-	w.breakWatches()
+	w.breakCalls()
 }
 
 // Copy gives a machine on which no peer runs a copy of another's disk, as a snapshot would.
