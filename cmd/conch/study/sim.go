@@ -66,7 +66,7 @@ func Sim() *cobra.Command {
 	f.IntVar(&o.peers, "peers", 5, "number of peers")
 	f.IntVar(&o.voters, "voters", 0, "how many of the peers vote (default all)")
 	f.BoolVar(&o.open, "open", false, "with --voters: the other peers come and go, and are sometimes considered gone while they are there")
-	f.BoolVar(&o.notes, "notes", false, "holders leave notes with the lock, and none may see an older note than the last one that was seen")
+	f.BoolVar(&o.notes, "notes", false, "holders leave notes with the lock, and none may see an older note than the last successful write")
 	f.BoolVar(&o.shares, "shares", false, "callers take the whole lock or some of its two or three parts, several of them at one peer")
 	f.BoolVar(&o.changes, "changes", false, "voters, members and the ttl change during the run, as quickly as they may")
 	f.DurationVar(&o.ttl, "ttl", 5*time.Second, "how long a lease lasts; faults last about as long")

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -19,7 +20,7 @@ type noteOp struct {
 	call, ret int64  // ret is forever if it is not known whether the note was set
 }
 
-// register is what the note of a lock promises to be, one operation after the other.
+// register is a note that sees one operation after the other.
 var register = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, _ any) (bool, any) {
@@ -28,8 +29,38 @@ var register = porcupine.Model{
 	},
 }
 
-// isRegister says whether one register could have behaved so.
+// isRegular says whether every read has returned the last successful write, or one that began after it.
+func isRegular(history []noteOp, atMost time.Duration) porcupine.CheckResult {
+	began := map[string]int64{"": math.MinInt64} // by note
+	var answered []porcupine.Operation
+	for _, o := range history {
+		if o.set {
+			began[o.note] = o.call
+		}
+		if o.ret != forever {
+			answered = append(answered, porcupine.Operation{ClientId: o.peer, Input: o, Call: o.call, Return: o.ret})
+		}
+	}
+	regular := porcupine.Model{
+		Init: func() any { return "" },
+		Step: func(last, input, _ any) (bool, any) {
+			o := input.(noteOp)
+			if o.set {
+				return true, o.note
+			}
+			at, written := began[o.note]
+			return written && began[last.(string)] <= at && at <= o.ret, last
+		},
+	}
+	return porcupine.CheckOperationsTimeout(regular, answered, atMost)
+}
+
+// isRegister says whether the operations of exclusive holds are regular and linearizable. The latter is
+// more than Conch promises, but holds as long as every write replaces the note.
 func isRegister(history []noteOp, atMost time.Duration) porcupine.CheckResult {
+	if got := isRegular(history, atMost); got != porcupine.Ok {
+		return got
+	}
 	seen := make(map[string]int64) // by note: when somebody had first read it
 	for _, o := range history {
 		if first, read := seen[o.note]; !o.set && (!read || o.ret < first) {
@@ -57,39 +88,18 @@ type heldOp struct {
 	shared bool
 }
 
-// readsInOrder reports whether each sharer has seen only one note, and no hold an older note than a hold
-// with a lower token.
-func readsInOrder(history []heldOp) bool {
-	written := make(map[string]int64)
-	var reads []heldOp
-	for _, o := range history {
-		if o.set {
-			written[o.note] = o.call
-		} else {
-			reads = append(reads, o)
-		}
-	}
-	for _, a := range reads {
-		for _, b := range reads {
-			bound := a.token < b.token || a.token == b.token && a.shared && b.shared
-			if bound && written[b.note] < written[a.note] {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// isSharedRegister is isRegister for a lock that may have sharers.
+// isSharedRegister is isRegister for a lock that may have sharers, whose reads need only be regular.
 func isSharedRegister(history []heldOp, atMost time.Duration) porcupine.CheckResult {
-	if !readsInOrder(history) {
-		return porcupine.Illegal
+	var all, exclusive []noteOp
+	for _, o := range history {
+		if all = append(all, o.noteOp); !o.shared {
+			exclusive = append(exclusive, o.noteOp)
+		}
 	}
-	ops := make([]noteOp, len(history))
-	for i, o := range history {
-		ops[i] = o.noteOp
+	if got := isRegular(all, atMost); got != porcupine.Ok {
+		return got
 	}
-	return isRegister(ops, atMost)
+	return isRegister(exclusive, atMost)
 }
 
 // After a write of "a", sharers read one after the other.
@@ -104,14 +114,14 @@ func TestSharedRegister(t *testing.T) {
 		reads   []read
 		want    porcupine.CheckResult
 	}{
-		{"an earlier sharer misses a failed write", forever, []read{{5, "a"}, {4, ""}}, porcupine.Illegal},
+		{"an earlier sharer misses a failed write", forever, []read{{4, ""}, {5, "a"}, {4, ""}}, porcupine.Ok},
 		{"a failed write turns up for a later sharer", forever, []read{{4, ""}, {5, "a"}}, porcupine.Ok},
 		{"an earlier sharer misses a confirmed write", 2, []read{{5, "a"}, {4, ""}}, porcupine.Illegal},
-		{"a sharer goes back", forever, []read{{6, "a"}, {4, "a"}, {4, ""}}, porcupine.Illegal},
-		{"a sharer goes forward", forever, []read{{4, ""}, {4, "a"}}, porcupine.Illegal},
-		{"a later sharer goes back", forever, []read{{6, "a"}, {4, "a"}, {5, ""}}, porcupine.Illegal},
+		{"a later sharer misses a failed write", forever, []read{{4, "a"}, {5, ""}}, porcupine.Ok},
+		{"a failed write turns up after a successful one", 2, []read{{4, "failed before"}}, porcupine.Illegal},
+		{"a sharer reads what nobody has written", 2, []read{{4, "b"}}, porcupine.Illegal},
 	} {
-		history := []heldOp{{noteOp{0, true, "a", 1, c.written}, 1, false}}
+		history := []heldOp{{noteOp{0, true, "failed before", 0, forever}, 1, false}, {noteOp{0, true, "a", 1, c.written}, 1, false}}
 		for i, r := range c.reads {
 			history = append(history, heldOp{noteOp{1, false, r.note, int64(3 + 2*i), int64(4 + 2*i)}, r.token, true})
 		}
@@ -134,6 +144,7 @@ func TestRegister(t *testing.T) {
 		{"a note that was seen is lost", []noteOp{{0, true, "a", 1, forever}, {1, false, "a", 2, 3}, {2, false, "", 4, 5}}, porcupine.Illegal},
 		{"nobody knows whether it was set", []noteOp{{0, true, "a", 1, forever}, {1, false, "", 2, 3}}, porcupine.Ok},
 		{"it turns up late", []noteOp{{0, true, "a", 1, forever}, {1, false, "", 2, 3}, {2, false, "a", 4, 5}}, porcupine.Ok},
+		{"it turns up after a successful write", []noteOp{{0, true, "a", 1, forever}, {1, true, "b", 2, 3}, {2, false, "a", 4, 5}}, porcupine.Illegal},
 		{"it is seen before it is set", []noteOp{{1, false, "a", 1, 2}, {0, true, "a", 3, 4}}, porcupine.Illegal},
 		{"and nobody confirms it", []noteOp{{1, false, "a", 1, 2}, {0, true, "a", 3, forever}}, porcupine.Illegal},
 	} {

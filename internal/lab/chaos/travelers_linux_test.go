@@ -133,7 +133,7 @@ func (a *arena) judgeTravelers() {
 			}
 		}
 		if got := isSharedRegister(a.travelers.noted[lock], time.Minute); got != porcupine.Ok {
-			wrong.add("%s: whether the operations on its note are linearizable: %s", lock, got)
+			wrong.add("%s: whether the operations on its note fit a register: %s", lock, got)
 			_ = os.WriteFile(filepath.Join(a.dir, lock+".notes"), fmt.Appendf(nil, "%+v", a.travelers.noted[lock]), 0o600)
 		}
 	}

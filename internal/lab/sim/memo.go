@@ -184,6 +184,9 @@ func (n *Network) appendState(b []byte) []byte {
 	for l := range n.locks {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(n.tokens[l])), uint64(n.lowest[l]))
 		b = binary.AppendUvarint(binary.AppendUvarint(b, n.memos[l].last), n.memos[l].least)
+		if n.Parts > 0 {
+			b = binary.AppendUvarint(b, n.memos[l].written)
+		}
 		for i, p := range n.peers {
 			if p.waitsToShare(l) {
 				b = binary.AppendUvarint(b, uint64(n.above[i][l]))
@@ -233,6 +236,9 @@ func (n *Network) setState(b []byte) []byte {
 	for l := range n.locks {
 		n.tokens[l], n.lowest[l] = algo.Token(number()), algo.Token(number())
 		n.memos[l] = register{last: number(), least: number()}
+		if n.memos[l].written = n.memos[l].least; n.Parts > 0 { // Only sharers tell the two apart.
+			n.memos[l].written = number()
+		}
 		for i, p := range n.peers {
 			if p.waitsToShare(l) {
 				n.above[i][l] = algo.Token(number())

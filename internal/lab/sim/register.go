@@ -95,8 +95,9 @@ func one(b bool) uint64 {
 // register is what has been seen of a lock's memos, as far as it binds what may be seen
 // next. Each memo is the number of its Write.
 type register struct {
-	last  uint64 // that was written
-	least uint64 // the newest that was confirmed or shown
+	last    uint64 // that was written
+	least   uint64 // the newest that was confirmed or shown
+	written uint64 // the newest whose Write has succeeded
 }
 
 // next returns the memo of the next Write. With removes, those with even numbers are empty.
@@ -132,24 +133,38 @@ func (p *local) hear(lock int, o algo.Output) error {
 	return nil
 }
 
-// answer checks what a holder is told about the memo. It is never older than one that was
-// confirmed or shown before: since one writes at a time, that makes the memo linearizable.
+// answer checks what a holder is told about the memo.
 func (n *Network) answer(i, lock int, o algo.Output) error {
-	r := &n.memos[n.lockAt(lock)]
-	id := idOf(o.Memo)
+	shares := o.Ticket == nil && !n.peers[i].share[lock].Whole()
+	if err := n.memos[n.lockAt(lock)].see(o, shares, n.Removes); err != nil {
+		return fmt.Errorf("%s %w", n.names[i], err)
+	}
+	return nil
+}
+
+// see checks a Written or a Shown. No memo is older than the last successful Write, and that of an exclusive
+// holder is no older than any that was shown. A sharer keeps the memo of its entry, so it may miss a
+// failed Write that later sharers see.
+func (r *register) see(o algo.Output, shares, removes bool) error {
+	id, least := idOf(o.Memo), r.least
+	if shares && o.Kind == algo.Shown {
+		least = r.written
+	}
 	switch {
-	case id != 0 || !n.Removes:
+	case id != 0 || !removes:
 	case o.Kind == algo.Written && o.Ticket == nil && r.last%2 == 0:
 		id = r.last
-	case r.least < r.last:
-		id = r.least + r.least%2 // It stands for the earliest removal that it can be.
-	case r.least%2 == 0:
-		id = r.least
+	case least < r.last:
+		id = least + least%2 // It stands for the earliest removal that it can be.
+	case least%2 == 0:
+		id = least
 	}
-	if id < r.least {
-		return fmt.Errorf("%s is told that the memo is %d, and %d was confirmed or shown before", n.names[i], id, r.least)
+	if id < least {
+		return fmt.Errorf("is told that the memo is %d, and %d was confirmed or shown before", id, least)
 	}
-	r.least = id
+	if r.least = max(r.least, id); o.Kind == algo.Written {
+		r.written = id
+	}
 	return nil
 }
 

@@ -25,6 +25,7 @@ type write struct {
 	began     moment
 	ended     moment // After this moment it cannot overtake another write.
 	confirmed moment // From this moment on, no read may return an earlier value.
+	lost      moment // Unless this is 0, no read that begins later may return this write.
 }
 
 // records judges reads of notes and job records. A read may return the value of any write, unless a
@@ -32,13 +33,14 @@ type write struct {
 type records struct {
 	*journal
 
-	mu     sync.Mutex
-	clock  moment
-	writes map[register][]*write
+	mu        sync.Mutex
+	clock     moment
+	writes    map[register][]*write
+	succeeded map[string][]*write // by lock
 }
 
 func newRecords(j *journal) *records {
-	return &records{journal: j, writes: make(map[register][]*write)}
+	return &records{journal: j, writes: make(map[register][]*write), succeeded: make(map[string][]*write)}
 }
 
 func (s *records) now() moment {
@@ -82,7 +84,8 @@ func (s *records) write(who string, r register, value string, ordered bool, do f
 		w.ended = s.tick()
 	}
 	if err == nil {
-		w.confirmed = min(w.confirmed, w.ended)
+		w.confirmed = w.ended
+		s.succeeded[r.lock] = append(s.succeeded[r.lock], w)
 	}
 }
 
@@ -90,9 +93,13 @@ func (s *records) write(who string, r register, value string, ordered bool, do f
 func (s *records) sources(r register, value string, began moment) []*write {
 	all := s.history(r)
 	return slices.DeleteFunc(slices.Clone(all), func(w *write) bool {
-		overwrites := func(later *write) bool { return later.began > w.ended && later.confirmed < began }
-		return w.value != value || slices.ContainsFunc(all, overwrites)
+		return w.value != value || w.lost != 0 && w.lost < began || w.followed(all, began)
 	})
+}
+
+// followed reports whether one of some writes began after w, and was confirmed before a moment.
+func (w *write) followed(by []*write, before moment) bool {
+	return slices.ContainsFunc(by, func(later *write) bool { return later.began > w.ended && later.confirmed < before })
 }
 
 // allows reports whether a read that began at a moment may return a value.
@@ -109,14 +116,21 @@ func (s *records) read(who string, r register, value string, began moment) {
 	}
 }
 
-// readInHold judges a value that a holder has read. No later read may return an earlier one.
+// readInHold judges a value that a holder has read. A successful write to any register of the lock
+// decides the failed writes before it, and the read shows how.
 func (s *records) readInHold(who string, r register, value string, began moment) {
 	s.logf("%s reads %q from %v", who, value, r)
 	s.read(who, r, value, began)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if list := s.sources(r, value, began); len(list) == 1 {
-		list[0].confirmed = min(list[0].confirmed, s.tick())
+	undecided := func(w *write) bool { return !w.followed(s.succeeded[r.lock], began) }
+	if slices.ContainsFunc(s.sources(r, value, began), undecided) {
+		return
+	}
+	for _, w := range s.history(r) {
+		if w.value != value && w.lost == 0 && !undecided(w) {
+			w.lost = s.tick()
+		}
 	}
 }
 
@@ -157,7 +171,10 @@ func TestRecordsJudge(t *testing.T) {
 	s.write("a", r, "2", inHold, fails)
 	allowed(s.now(), "1", "2")
 	s.readInHold("b", r, "2", s.now())
-	allowed(s.now(), "2")
+	allowed(s.now(), "1", "2")
+	s.write("a", register{"x", "key"}, done, inHold, succeeds)
+	s.readInHold("b", r, "1", s.now())
+	allowed(s.now(), "1")
 	s.write("a", r, "3", byPeer, fails)
 	s.write("b", r, "4", inHold, succeeds)
 	allowed(s.now(), "3", "4")
