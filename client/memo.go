@@ -34,7 +34,7 @@ func (h *hold) recallInto(ctx context.Context, digest *[]byte) (*memo.Memo, erro
 }
 
 // recall reads the memo. A sharer keeps it: nobody changes it meanwhile, and after a move the peer
-// cannot read it.
+// may be unable to read it.
 func (h *hold) recall(ctx context.Context, digest *[]byte) (*conchv1.Memo, error) {
 	h.c.mu.Lock()
 	m, shares := h.note, !h.share.Whole()

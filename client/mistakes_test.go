@@ -26,7 +26,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"a note goes to an earlier carrier", "TestHoldMoves", "hold.callOnce", "err = do(ctx, l)", "err = do(ctx, &h.first)"},
 	{"two moves have one number", "TestOnceMoves", "hold.resume", "uint64(l.move)", "1"},
 	{"a downgraded hold is resumed as a writer", "TestHoldMoves", "hold.downgrade", "h.keeps = share", ""},
-	{"a reader moves without its note", "TestHoldMoves", "hold.askTicket", "h.readNote(ctx)", ""},
+	{"a reader moves without its note", "TestMovedSharerUsesItsCopy", "hold.askTicket", "h.readNote(ctx)", ""},
 	{"a hold that was ended by force is resumed", "TestEndOfMovedHold", "session.hear", "case end.GetLetGo():", "case end != nil:"},
 	{"a peer of another cluster takes over", "TestOtherCluster", "directory.admit", "!m.succeeds(*d.known)", "false"},
 	{"a peer that abstains does not identify its cluster", "TestUnreadyPeerIdentifiesCluster", "member.reachesMajority", "m.roll.GetHealth().GetMajority()", "false"},

@@ -52,6 +52,8 @@ var recordMistakes = []struct{ what, tests, in, old, new string }{
 	{"an expired pause counts as resumed", "PauseOutlastsItsWait", "../peer/records/order.overtaken", "e.Length != 0 && now.Sub(o.stored) >= e.Length", "false"},
 	{"a pause that has failed counts as stored", "StorePause", "../peer/records/Cluster.pauseOrResume", "err == nil || !first.Held", "err == nil"},
 	{"a run that nobody sees is running", "JobThatDies", "../peer/records/listing.running", "hidden || seen.Holder != nil && seen.Holder.Silent", "false"},
+	{"a sharer gets the memo after its end", "VotersAnswerASharer", "../peer/records/Cluster.Recall", "ended != nil", "false"},
+	{"a sharer gets an unconfirmed memo", "VotersAnswerASharer", "../peer/records/Cluster.Recall", "|| !confirmed", "&& !confirmed"},
 	{"a paused job is pruned", "PruneJobs", "../jobs/memo/Memo.Idle", "m.pause(now) != nil ||", ""},
 	{"a backup need not be complete", "JobsAreListed", "../peer/records/scan.advance", "!s.Node.Covers(pages)", "false"},
 	{"a voter's own memos are the newest", "JobsAreListed", "../peer/records/scan.page", "return m.Number > newest[m.Lock].Number }", "return newest[m.Lock].Number == 0 && false }"},

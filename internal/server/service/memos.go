@@ -66,7 +66,7 @@ func orderOf(ctx context.Context, sequence uint64) session.Order {
 func (l *locks) Recall(ctx context.Context, r *conchv1.RecallRequest) (*conchv1.RecallResponse, error) {
 	answer := &conchv1.RecallResponse{}
 	err := l.withHold(ctx, r, func(ctx context.Context, h session.Hold) error {
-		m, err := h.Recall(ctx)
+		m, err := l.peer.Records.Recall(ctx, h.Lock(), h)
 		if err == nil {
 			answer.Memo, answer.Volatile = m.Message(), m.Volatile
 		}

@@ -57,6 +57,12 @@ func (h Hold) Reserve(ctx context.Context, c reservation.Change) error {
 // Label returns the label of the request, or else that of the session.
 func (h Hold) Label() string { return h.r.Options.Label }
 
+// Lock returns the canonical name of the lock.
+func (h Hold) Lock() string { return h.r.Lock }
+
+// Err returns why the hold has ended at this peer, or nil.
+func (h Hold) Err() error { return h.r.hold.Err() }
+
 // Recall is that of locker.Hold.
 func (h Hold) Recall(ctx context.Context) (*memo.Memo, error) { return h.r.hold.Recall(ctx) }
 
