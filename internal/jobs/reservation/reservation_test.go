@@ -115,7 +115,11 @@ func TestTimers(t *testing.T) {
 	}
 	due(12 * minute) // The length, and twice a drift of a tenth.
 	due(12*minute+1, "noted")
+	timers.Postpone("noted", 12*minute+1, algo.Duration(2*minute))
+	timers.Postpone("renewed", 12*minute+1, 1)
+	due(13 * minute)
 	due(13*minute+1, "renewed")
+	due(14*minute+1, "noted")
 	due(60 * minute)
 }
 

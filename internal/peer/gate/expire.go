@@ -3,6 +3,7 @@ package gate
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -10,8 +11,21 @@ import (
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/rpc/fault"
-	"github.com/conchlock/conch/internal/sys/backoff"
 )
+
+// Thousands of reservations may end together, and their removals must not crowd out other locks.
+const (
+	// maxRemoving bounds the removals that try their locks or write.
+	maxRemoving = 64
+	// maxBehind bounds those that wait behind a step or another hold. The rest try again later.
+	maxBehind = 256
+)
+
+// remover removes expired reservations. Its channels are semaphores.
+type remover struct {
+	*Gate
+	removing, behind chan struct{}
+}
 
 // Expire removes the reservations whose timers end at this voter (L6), until the node ends.
 func (g *Gate) Expire() {
@@ -20,34 +34,57 @@ func (g *Gate) Expire() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	removals.Go(func() { g.checkObstacles(ctx) })
+	r := remover{g, make(chan struct{}, maxRemoving), make(chan struct{}, maxBehind)}
 	for list := g.node.AwaitExpiry(ctx); list != nil; list = g.node.AwaitExpiry(ctx) {
-		for _, x := range list {
-			removals.Go(func() { g.remove(ctx, x) })
+		// The other voters have the same list. In different orders, they share the work.
+		for _, i := range rand.Perm(len(list)) {
+			select {
+			case r.removing <- struct{}{}:
+			case <-g.node.Done():
+				return
+			}
+			x := list[i]
+			removals.Go(func() { g.node.Postpone(x, nextPause(x.Pause, r.remove(ctx, x))) })
 		}
 	}
 }
 
-// remove repeats its visit until this voter stores another nonce, or none. If the reservation was
-// renewed or released behind this voter's back, the visit's write replaces the stale copy.
-func (g *Gate) remove(ctx context.Context, x node.Expired) {
+// nextPause returns when to repeat a removal, if this voter still stores the reservation then.
+func nextPause(last time.Duration, err error) time.Duration {
+	longest := time.Second
+	switch {
+	case err == nil, errors.Is(err, fault.ErrNotReserved): // Only this voter's copy is left, which keeps nobody out.
+		longest = time.Hour
+	case errors.Is(err, fault.ErrTaken):
+		longest = maxCheck
+	}
+	return min(max(time.Second, 2*last), longest)
+}
+
+// remove takes one visit, and frees the place that the caller has taken in r.removing. If the reservation
+// was renewed or released behind this voter's back, the visit's write replaces the stale copy.
+func (r remover) remove(ctx context.Context, x node.Expired) error {
+	place := r.removing
+	defer func() { <-place }()
 	expired := reservation.Selector{Nonce: x.Nonce}
-	c := caller{g, x.Lock, locker.Request{Unlisted: true, Claim: reservation.Claim{Purpose: reservation.ToVisit, Selector: expired}}}
-	for retry := (backoff.Backoff{Min: time.Second, Max: time.Second}); ; {
-		h, err := c.unless(x.Context, firstOwnerCheck, c.Claim.Admit, func(ctx context.Context) (*node.Hold, error) {
-			return g.node.Acquire(ctx, x.Lock, c.Request)
-		})
-		if err == nil {
-			// This voter's own copy of the second write ends x.Context, before the write is confirmed.
-			writing, cancel := context.WithTimeout(ctx, visitTime)
-			err = h.Reserve(writing, reservation.Change{Action: reservation.Remove, Selector: expired})
-			cancel()
-			_ = h.Release()
-		}
-		if err == nil || errors.Is(err, fault.ErrNotReserved) { // Only this voter's copy is left, which keeps nobody out.
-			retry.Max = time.Hour
-		}
-		if !retry.Wait(x.Context) {
-			return
+	c := caller{r.Gate, x.Lock, locker.Request{Try: true, Unlisted: true, Claim: reservation.Claim{Purpose: reservation.ToVisit, Selector: expired}}}
+	acquire := func(ctx context.Context) (*node.Hold, error) { return r.node.Acquire(ctx, x.Lock, c.Request) }
+	h, err := acquire(x.Context)
+	if err != nil && x.Context.Err() == nil {
+		select {
+		case r.behind <- struct{}{}: // A request that waits gets in before the owner's next step.
+			<-place
+			place, c.Try = r.behind, false
+			h, err = c.unless(x.Context, firstOwnerCheck, c.Claim.Admit, acquire)
+		default:
 		}
 	}
+	if err != nil {
+		return err
+	}
+	defer func() { _ = h.Release() }() // A change that was confirmed stays.
+	// This voter's own copy of the second write ends x.Context, before the write is confirmed.
+	writing, cancel := context.WithTimeout(ctx, visitTime)
+	defer cancel()
+	return h.Reserve(writing, reservation.Change{Action: reservation.Remove, Selector: expired})
 }

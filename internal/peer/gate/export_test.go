@@ -9,3 +9,5 @@ func (g *Gate) Limited(limit quota.Limit) *Gate {
 }
 
 var ErrUnread = errUnread
+
+const MaxRemoving, MaxBehind = maxRemoving, maxBehind
