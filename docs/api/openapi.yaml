@@ -2553,7 +2553,7 @@ components:
           description: "of the locks' names; all locks, if empty"
           type: string
         notes:
-          description: "Set exactly one of notes and jobs."
+          description: "Set exactly one of notes, jobs and released."
           type: boolean
         jobs:
           description: "These jobs can then run again for keys that they have done. Paused jobs stay."
@@ -2569,6 +2569,9 @@ components:
           type: boolean
         author:
           $ref: "#/components/schemas/Author"
+        released:
+          description: "Remove only the empty records that released locks have left. All voters must be up."
+          type: boolean
     PruneResponse:
       type: object
       properties:

@@ -128,6 +128,7 @@ def test_prune(one, name):
     with one.lock(f"{name}-note") as hold:
         hold.set_note(b"x")
     assert one.prune(name, notes=True, dry_run=True) == conch.Pruned(removed=1, busy=0)
+    assert one.prune(name, released=True).removed == 0
     assert one.prune(name, notes=True).removed == 1
     assert one.prune(name, notes=True).removed == 0
     assert one.prune(name, jobs=True, older_than=datetime.timedelta(days=400)).removed == 0

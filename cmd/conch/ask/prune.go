@@ -33,11 +33,13 @@ func Prune() *cobra.Command {
 		Long: "Remove the notes, or the records of jobs that have not run for some time, of all locks whose\n" +
 			"names begin with PREFIX. A job without its record runs again, even for a key that it has\n" +
 			"done. Paused jobs stay.\n\n" +
+			"A lock that was released while a voter was down can leave an empty record of about 100 bytes.\n" +
+			"--released removes only those, and needs all voters. Their room is free a few TTLs later.\n\n" +
 			"The command shows how many match, and asks. Without a terminal it needs --yes. It takes each\n" +
 			"lock for a moment, and the peer records the request in its audit log.\n\n" +
 			"The exit code is 1 if nothing matches, 69 if no peer answers, 73 if some locks were in use,\n" +
 			"and 77 if the rules do not allow it.",
-		Example: "  conch prune bill- --notes\n  conch prune invoice/ --jobs --older-than 90d",
+		Example: "  conch prune bill- --notes\n  conch prune invoice/ --jobs --older-than 90d\n  conch prune --all --released",
 		Args:    cobra.MatchAll(exit.ArgsUpTo(1), o.check, o.checkAuthor),
 		RunE:    o.local.Asking(o.run),
 	}
@@ -45,6 +47,7 @@ func Prune() *cobra.Command {
 	o.addAuthor(cmd)
 	cmd.Flags().BoolVar(&o.what.Notes, "notes", false, "remove notes")
 	cmd.Flags().BoolVar(&o.what.Jobs, "jobs", false, "remove the records of jobs")
+	cmd.Flags().BoolVar(&o.what.Released, "released", false, "remove the empty records of released locks")
 	cmd.Flags().DurationVar(&o.what.OlderThan, "older-than", 0, "with --jobs: keep those that have run within this time, such as 90d")
 	cmd.Flags().BoolVar(&o.all, "all", false, "select all locks, instead of a prefix")
 	cmd.Flags().BoolVar(&o.yes, "yes", false, "do not ask for confirmation")
@@ -62,12 +65,12 @@ func (o *pruneOptions) check(cmd *cobra.Command, args []string) error {
 		return errors.New("give either a prefix or --all")
 	case !o.all && o.what.Prefix == "": // An unset variable must not stand for all locks.
 		return errors.New("name a prefix, as in conch prune bill- --notes, or give --all")
-	case o.what.Notes == o.what.Jobs:
-		return errors.New("give either --notes or --jobs")
+	case o.what.Notes && o.what.Jobs, o.what.Released == (o.what.Notes || o.what.Jobs):
+		return errors.New("give one of --notes, --jobs and --released")
 	case o.yes && o.what.DryRun:
 		return errors.New("give either --yes or --dry-run")
-	case o.what.Notes && aged:
-		return errors.New("--older-than goes with --jobs, because notes have no age")
+	case !o.what.Jobs && aged:
+		return errors.New("--older-than goes with --jobs, because released locks and notes have no age")
 	case o.what.Jobs && (!aged || o.what.OlderThan < 0):
 		return errors.New("--jobs needs an age, such as --older-than 90d; 0s selects all jobs with the prefix")
 	}
@@ -112,9 +115,12 @@ func (o *pruneOptions) count(ctx context.Context, c *client.Client) (int, error)
 // confirm says what will be lost, and asks unless --yes was given.
 func (o *pruneOptions) confirm(cmd *cobra.Command, count int) error {
 	losses := "This removes " + o.selection(count) + "."
-	if o.what.Jobs {
+	switch {
+	case o.what.Released:
+		losses += " Nothing is lost, but a --try can fail in the moment for which its lock is taken."
+	case o.what.Jobs:
 		losses += " These jobs can then run again, even for keys that they have done."
-	} else {
+	default:
 		losses += " A job that keeps its progress in a note will start over."
 	}
 	return confirm(cmd, losses, o.yes, exit.False)
@@ -125,6 +131,8 @@ func (o *pruneOptions) counted(n int) string {
 	noun := "note"
 	if o.what.Jobs {
 		noun = "job record"
+	} else if o.what.Released {
+		noun = "empty record"
 	}
 	switch n {
 	case 0:

@@ -77,7 +77,7 @@ func (n *Node) storeStatus() (s view.Store, worst trouble) {
 // fillingWarning is the warning of a store that is nearly full, or full.
 func fillingWarning(stock algo.Stock) string {
 	used, limit := int64(stock.Used), int64(stock.Limit)
-	return fmt.Sprintf("notes and job records take %d%% of its store, and new ones fail at 100%%: remove old ones with conch prune%s%q",
+	return fmt.Sprintf("notes and job records take %d%% of its store, and new ones fail at 100%%: remove old ones with conch prune --notes, --jobs or --released%s%q",
 		(used*100+limit/2)/limit, heaviestMark, stock.Heaviest)
 }
 

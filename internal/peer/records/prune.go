@@ -26,17 +26,18 @@ type Pruning struct {
 	Notes, Jobs bool
 	OlderThan   time.Duration
 	DryRun      bool
+	Released    bool
 }
 
 // Check normalizes a pruning, and returns what is wrong with it, or nil.
 func (p *Pruning) Check() (err error) {
 	switch {
-	case p.Notes == p.Jobs:
-		return errors.New("choose either notes or jobs to prune")
+	case p.Notes && p.Jobs, p.Released == (p.Notes || p.Jobs):
+		return errors.New("choose one thing to prune: notes, jobs or released locks")
 	case p.OlderThan < 0:
 		return fmt.Errorf("an age of %s is negative", p.OlderThan)
-	case p.Notes && p.OlderThan != 0:
-		return errors.New("notes have no age: prune them by prefix alone")
+	case !p.Jobs && p.OlderThan != 0:
+		return errors.New("released locks and notes have no age: prune them by prefix alone")
 	}
 	p.Prefix, err = Prefix(p.Prefix)
 	return err
@@ -44,7 +45,10 @@ func (p *Pruning) Check() (err error) {
 
 // String names a pruning for people.
 func (p Pruning) String() string {
-	if p.Notes {
+	switch {
+	case p.Released:
+		return "prune released"
+	case p.Notes:
 		return "prune notes"
 	}
 	return "prune jobs"
@@ -52,7 +56,11 @@ func (p Pruning) String() string {
 
 // selects reports whether a memo has something to remove.
 func (p Pruning) selects(m *memo.Memo) bool {
-	if p.Notes {
+	switch {
+	case p.Released:
+		encoded, err := m.Encode()
+		return err == nil && len(encoded) == 0
+	case p.Notes:
 		return len(m.Note()) > 0
 	}
 	return m.Idle(m.ClusterTime(time.Now()), p.OlderThan)
@@ -114,10 +122,14 @@ func (c *Cluster) PruneFor(ctx context.Context, p Pruning, by audit.Author, may 
 // selected lists the locks that have something to remove. It fails if one could be missing.
 func (c *Cluster) selected(ctx context.Context, p Pruning, may Permit) (locks []string, _ error) {
 	ahead := c.Node.ClockAhead()
-	for s := c.scan(algo.Query{Prefix: p.Prefix}); !s.done; {
+	s := c.scan(algo.Query{Prefix: p.Prefix})
+	for s.empties = p.Released; !s.done; {
 		memos, err := s.next(ctx)
 		if err = cmp.Or(err, s.doubt); err != nil {
 			return nil, err
+		}
+		if silent := s.silentVoters(); p.Released && len(silent) > 0 {
+			return nil, fault.Errorf(fault.ErrIncomplete, "released locks can only be pruned while all voters are up, and %s does not answer: start or replace that voter", silent[0].Peer)
 		}
 		for _, kept := range memos {
 			if !may.Sees(kept.Lock) {
@@ -155,6 +167,8 @@ func (c *Cluster) prune(ctx context.Context, lock string, p Pruning, by audit.Au
 		switch {
 		case !p.selects(m):
 			return errUnchanged
+		case p.Released: // Voters erase an empty memo once all of them have stored it (rule 50 of relay).
+			return nil
 		case p.Notes:
 			return m.SetNote(nil, h.Token())
 		}

@@ -39,6 +39,7 @@ type scan struct {
 	query   algo.Query
 	done    bool
 	hasty   bool                          // It does without slow voters if the others know every confirmed memo.
+	empties bool                          // It also lists the empty memos, which stand for removed ones.
 	late    []algo.PeerName               // the silent voters that it has done without
 	silent  map[algo.PeerName]view.Silent // These voters are not asked again.
 	doubt   error                         // It says why a confirmed memo may be missing, or is nil.
@@ -77,8 +78,8 @@ type answer struct {
 	err   error
 }
 
-// next returns the next memos, without those that were removed. There may be none although the
-// scan is not done.
+// next returns the next memos, by default without those that were removed. There may be none although
+// the scan is not done.
 //
 // Voters erase an empty memo a TTL after all of them have it (rule 51 of relay). So if a page takes that
 // long, a text that only some have listed may have been removed before, and the page is read again.
@@ -143,7 +144,7 @@ func (s *scan) page(ctx context.Context) ([]algo.LockMemo, error) {
 	}
 	var list []algo.LockMemo
 	for _, lock := range slices.Sorted(maps.Keys(newest)) {
-		if m := newest[lock]; m.Text != "" && (s.done || lock <= s.query.After) {
+		if m := newest[lock]; (m.Text != "" || s.empties) && (s.done || lock <= s.query.After) {
 			list = append(list, algo.LockMemo{Lock: lock, Memo: m})
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // Prune implements conchv1connect.RecordsHandler.
 func (e *editor) Prune(ctx context.Context, r *conchv1.PruneRequest) (*conchv1.PruneResponse, error) {
-	p := records.Pruning{Prefix: r.GetPrefix(), Notes: r.GetNotes(), Jobs: r.GetJobs(), OlderThan: r.GetOlderThan().AsDuration(), DryRun: r.GetDryRun()}
+	p := records.Pruning{Prefix: r.GetPrefix(), Notes: r.GetNotes(), Jobs: r.GetJobs(), OlderThan: r.GetOlderThan().AsDuration(), DryRun: r.GetDryRun(), Released: r.GetReleased()}
 	by := authorOf(ctx, r.GetAuthor())
 	if err := cmp.Or(p.Check(), by.Check()); err != nil {
 		return nil, invalid("%v", err)

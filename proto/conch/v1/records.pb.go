@@ -611,12 +611,13 @@ func (x *ResumeJobResponse) GetFound() bool {
 type PruneRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"` // of the locks' names; all locks, if empty
-	// Set exactly one of notes and jobs.
+	// Set exactly one of notes, jobs and released.
 	Notes         bool                 `protobuf:"varint,2,opt,name=notes,proto3" json:"notes,omitempty"`
 	Jobs          bool                 `protobuf:"varint,3,opt,name=jobs,proto3" json:"jobs,omitempty"`                           // These jobs can then run again for keys that they have done. Paused jobs stay.
 	OlderThan     *durationpb.Duration `protobuf:"bytes,4,opt,name=older_than,json=olderThan,proto3" json:"older_than,omitempty"` // Jobs stay if they have had a run within this time.
 	DryRun        bool                 `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`         // Count, and change nothing. That is not recorded in the audit log.
 	Author        *Author              `protobuf:"bytes,6,opt,name=author,proto3" json:"author,omitempty"`
+	Released      bool                 `protobuf:"varint,7,opt,name=released,proto3" json:"released,omitempty"` // Remove only the empty records that released locks have left. All voters must be up.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -691,6 +692,13 @@ func (x *PruneRequest) GetAuthor() *Author {
 		return x.Author
 	}
 	return nil
+}
+
+func (x *PruneRequest) GetReleased() bool {
+	if x != nil {
+		return x.Released
+	}
+	return false
 }
 
 type PruneResponse struct {
@@ -1320,7 +1328,7 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12-\n" +
 	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\")\n" +
 	"\x11ResumeJobResponse\x12\x14\n" +
-	"\x05found\x18\x01 \x01(\bR\x05found\"\xcd\x01\n" +
+	"\x05found\x18\x01 \x01(\bR\x05found\"\xe9\x01\n" +
 	"\fPruneRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05notes\x18\x02 \x01(\bR\x05notes\x12\x12\n" +
@@ -1328,7 +1336,8 @@ const file_conch_v1_records_proto_rawDesc = "" +
 	"\n" +
 	"older_than\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\tolderThan\x12\x17\n" +
 	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12(\n" +
-	"\x06author\x18\x06 \x01(\v2\x10.conch.v1.AuthorR\x06author\"=\n" +
+	"\x06author\x18\x06 \x01(\v2\x10.conch.v1.AuthorR\x06author\x12\x1a\n" +
+	"\breleased\x18\a \x01(\bR\breleased\"=\n" +
 	"\rPruneResponse\x12\x18\n" +
 	"\aremoved\x18\x01 \x01(\rR\aremoved\x12\x12\n" +
 	"\x04busy\x18\x02 \x01(\rR\x04busy\"i\n" +

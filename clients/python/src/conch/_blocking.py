@@ -243,6 +243,7 @@ class Conch(BaseConch):
         *,
         notes: bool = False,
         jobs: bool = False,
+        released: bool = False,
         older_than: Duration | None = None,
         dry_run: bool = False,
         reason: str = "",
@@ -255,6 +256,7 @@ class Conch(BaseConch):
             prefix: It selects all locks if it is empty.
             notes: Remove notes.
             jobs: Remove the records of jobs. That needs older_than.
+            released: Remove the empty records of released locks. That needs all voters.
             older_than: Jobs stay if they have begun or ended a run within this time.
             dry_run: Count what matches, and change nothing.
             reason: It is recorded in the audit log, as is the client's label.
@@ -264,6 +266,7 @@ class Conch(BaseConch):
             prefix,
             notes=notes,
             jobs=jobs,
+            released=released,
             older_than=older_than,
             dry_run=dry_run,
             reason=reason,

@@ -209,15 +209,18 @@ def pruning(
     *,
     notes: bool,
     jobs: bool,
+    released: bool,
     older_than: Duration | None,
     dry_run: bool,
     reason: str,
 ) -> Callable[[], Awaitable[Pruned]]:
     """Check the arguments of prune, and return its work."""
-    if notes == jobs or jobs == (older_than is None):
-        raise ValueError("give either notes=True, or jobs=True and older_than")
+    if sum(map(bool, (notes, jobs, released))) != 1 or jobs == (older_than is None):
+        raise ValueError("give notes=True, released=True, or jobs=True and older_than")
     fields: Message = {"prefix": prefix, "notes": notes, "jobs": jobs, "dryRun": dry_run}
     fields["author"] = _author(client, reason)
+    if released:  # Older peers refuse the field.
+        fields["released"] = True
     if older_than is not None:
         seconds = _arguments.seconds("older_than", older_than)
         if not 0 <= seconds <= _OLDEST:
@@ -225,7 +228,12 @@ def pruning(
         fields["olderThan"] = f"{seconds:.3f}s"
 
     async def prune() -> Pruned:
-        answer = await ask(client, "Records/Prune", _PRUNE_TIME, **fields)
+        try:
+            answer = await ask(client, "Records/Prune", _PRUNE_TIME, **fields)
+        except ConchError as error:
+            if unknown_field(error) == "released":
+                error.args = ("the peer is too old to prune released locks, so upgrade it",)
+            raise
         return Pruned(answer.get("removed", 0), answer.get("busy", 0))
 
     return prune
