@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -49,10 +50,25 @@ func reservationMetrics(v *view.View, limit int) (metrics []prometheus.Metric) {
 		}
 		r := l.Holder.Reservation
 		if left := max(0, r.Until.Sub(v.At).Seconds()); len(metrics) < limit && l.Name != Other {
-			metrics = append(metrics, newGauge(reservedLeft, left, l.Name, r.Label))
+			metrics = append(metrics, newGauge(reservedLeft, left, l.Name, withoutProcess(r.Label)))
 		} else {
 			others = max(others, left)
 		}
 	}
 	return append(metrics, newGauge(reservedLeft, others, Other, ""))
+}
+
+// defaultLabel matches a label such as "deploy@web1 (process 4711, worker)", also after the name of an owner.
+var defaultLabel = regexp.MustCompile(`^(.*@\S+) \(process \d+(?:, (.*))?\)$`)
+
+// withoutProcess drops the process ID from a default label, so that each run does not make a new series.
+func withoutProcess(label string) string {
+	switch m := defaultLabel.FindStringSubmatch(label); {
+	case m == nil:
+		return label
+	case m[2] == "":
+		return m[1]
+	default:
+		return m[1] + " (" + m[2] + ")"
+	}
 }

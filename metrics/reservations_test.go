@@ -13,10 +13,20 @@ import (
 )
 
 func TestReservations(t *testing.T) {
+	for label, want := range map[string]string{
+		"export (process 7)":                    "export (process 7)",
+		"deploy@web1 (process 4711, report.sh)": "deploy@web1 (report.sh)",
+		"build from deploy@web1 (process 4711)": "build from deploy@web1",
+	} {
+		testReservations(t, label, want)
+	}
+}
+
+func testReservations(t *testing.T, label, want string) {
 	synctest.Test(t, func(t *testing.T) {
 		m := metrics.New(metrics.Options{Locks: 1})
 		a := conchtest.NewInvited(t, 1, func(cfg *conch.Config) { cfg.Observer = m }).Peer("a")
-		if _, err := a.Mutex("wanted").Lock(t.Context(), conch.WithLease(time.Hour), conch.WithLabel("export")); err != nil {
+		if _, err := a.Mutex("wanted").Lock(t.Context(), conch.WithLease(time.Hour), conch.WithLabel(label)); err != nil {
 			t.Fatal(err)
 		}
 		if err := a.Mutex("deploy").Reservation("build").Acquire(t.Context(), 10*time.Minute); err != nil {
@@ -44,7 +54,7 @@ func TestReservations(t *testing.T) {
 				}
 			}
 		}
-		if len(left) != 2 || left["wanted/export"] != time.Hour || left["other/"] != 9*time.Minute {
+		if len(left) != 2 || left["wanted/"+want] != time.Hour || left["other/"] != 9*time.Minute {
 			t.Errorf("the times left are %v", left)
 		}
 	})
