@@ -231,3 +231,42 @@ func TestPauseOutlastsItsWait(t *testing.T) {
 		wantPause(t, k, "job", "repairs")
 	})
 }
+
+// A command at a peer that is cut off cannot see a later pause being stored, and that pause cannot see it.
+func TestCutOffCommandLeavesLaterPause(t *testing.T) {
+	t.Parallel()
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c := kind.Cluster(t, 3)
+		for _, first := range []jobCommand{resume, pauseAnHour} {
+			for _, second := range []jobCommand{pauseEndless, pauseNoWait} {
+				job := string(first + "/" + second)
+				end := beginRun(t, c.Peer("b"), job, kind)
+				c.Cut("c")
+				early := first.give(t.Context(), c.Peer("c"), job, because("first"))
+				<-time.After(3 * time.Second)
+				late := second.give(t.Context(), c.Peer("b"), job, because("second"))
+				<-time.After(3 * time.Second)
+				c.Heal("c")
+				<-time.After(10 * time.Second)
+				end()
+				if err := errors.Join(<-early, <-late); errors.Is(err, conch.ErrPaused) != (first == resume) {
+					t.Errorf("%s: %v", job, err)
+				}
+				wantPause(t, c.Peer("a"), job, "second")
+			}
+		}
+	})
+}
+
+// A silent peer of an older release may have an earlier resume waiting, so the pause is stored again.
+func TestPauseInDoubtStands(t *testing.T) {
+	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+		h := holdOf(t, c.Peer("b").Mutex("job"))
+		c.Cut("c")
+		paused := pauseEndless.give(t.Context(), k, "job", because("repairs"))
+		<-time.After(3 * time.Second)
+		_, err := k.ResumeJob(t.Context(), "job", h.Token(), operator)
+		noErrors(t, err, h.Unlock(), <-paused)
+		wantPause(t, k, "job", "repairs")
+	})
+}

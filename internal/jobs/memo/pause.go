@@ -62,6 +62,9 @@ type StoredPause struct {
 // Exists reports whether p stands for a pause.
 func (p StoredPause) Exists() bool { return p != StoredPause{} }
 
+// Before reports whether p was stored before a time.
+func (p StoredPause) Before(t time.Time) bool { return p.since < t.UnixNano() }
+
 // StoredPause returns the pause that m has, even if its time is over.
 func (m *Memo) StoredPause() StoredPause {
 	p := m.kept.GetPause()

@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/audit"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/view"
 )
 
 // pauseOrResume stores a pause that names no hold. Other starts of the job may be ahead of it in the lock's
@@ -26,7 +28,7 @@ import (
 func (c *Cluster) pauseOrResume(ctx context.Context, e Edit, by audit.Author) (Result, error) {
 	e.NoWait = e.NoWait || e.Kind == Resume
 	waiting, stop := context.WithCancel(ctx)
-	o := &order{edit: e}
+	o := &order{edit: e, began: time.Now()}
 	var first Result
 	var refusal error
 	var early sync.WaitGroup
@@ -80,20 +82,19 @@ func (e Edit) yield(m *memo.Memo) (found bool, err error) {
 // the lock, or if its peer is silent or too old. The next one may, so throughHolder tries until ctx ends.
 // Held reports that the edit was made or has yielded, and the error is that of yield.
 func (c *Cluster) throughHolder(ctx context.Context, o *order, by audit.Author) (Result, error) {
-	e, began := o.edit, time.Now()
+	e := o.edit
 	for retry := (backoff.Backoff{Min: lookPause, Max: time.Second}); retry.Wait(ctx); { // A free lock is acquired before the first try.
 		v, err := c.Look(ctx, e.Lock)
-		l := v.Lock(e.Lock)
-		h := l.Holder
+		h, isNew := v.Lock(e.Lock).Holder, o.isNew(time.Now())
 		usable := h != nil && h.Share == "" && (e.Kind == Pause || h.Reservation != nil)
-		if err != nil || o.known && !usable {
+		if err != nil || !isNew && !usable {
 			continue
 		}
 		switch m, confirmed, err := c.skim(only(e.Lock)).memo(ctx); {
 		case err != nil:
-			usable = usable && !o.known
-		case !o.known:
-			o.begin(l, m, c.Self, labelOf(e.String(), by), began)
+			usable = usable && isNew
+		case o.isNew(time.Now()):
+			o.begin(v, m, labelOf(e.String(), by))
 		case o.overtaken(m, time.Now()):
 			if usable = false; confirmed {
 				found, err := e.yield(m)
@@ -101,13 +102,25 @@ func (c *Cluster) throughHolder(ctx context.Context, o *order, by audit.Author) 
 			}
 		}
 		if usable {
-			e.Token = algo.Token(h.Token)
 			asked := time.Now()
-			if r, err := c.atHolder(ctx, e); err == nil {
+			if r, err := c.tryHolder(ctx, o, h); err == nil || errors.Is(err, fault.ErrPaused) {
 				o.stored = asked
-				return Result{Found: r.Found, Held: true}, nil
+				return Result{Found: r.Found, Held: true}, err
 			}
 		}
 	}
 	return Result{}, nil
+}
+
+// tryHolder is one try of throughHolder. A visit waits for the lock, so it can be overtaken, too.
+func (c *Cluster) tryHolder(ctx context.Context, o *order, holder *view.Holder) (r Result, err error) {
+	e := o.edit
+	if e.Token = algo.Token(holder.Token); !holder.IsReservation() {
+		return c.atHolder(ctx, e)
+	}
+	err = c.visit(ctx, e.Lock, e.Token, func(h locker.PeerHold) (err error) {
+		r, err = o.inTurn(ctx, h)
+		return err
+	})
+	return r, err
 }
