@@ -44,12 +44,12 @@ func (s *session) report(ctx context.Context, l *link, wait time.Duration) (*rep
 	c := s.c
 	c.mu.Lock()
 	c.expire()
-	listed := s.listed
+	listed, retired := s.listed, s != c.session
 	c.mu.Unlock()
 	if err := s.tellAll(ctx, l); err != nil {
 		return nil, err
 	}
-	r := &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(c.clock()), Listing: listed.GetListing()}
+	r := &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(c.clock()), Listing: listed.GetListing(), Retired: retired}
 	if wait > 0 {
 		r.Wait = durationpb.New(wait)
 	}

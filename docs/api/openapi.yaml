@@ -1586,6 +1586,9 @@ components:
           description: "The program has kept the leases of the answer with this listing, and understands renewal."
           type: string
           format: uint64
+        retired:
+          description: "The program has left this session, and keeps it alive only for holds that cannot move."
+          type: boolean
     KeepAliveResponse:
       type: object
       properties:

@@ -67,6 +67,18 @@ def test_a_short_ttl_gets_its_ticket_when_the_peer_stops(new_cluster, new_proxy,
     hold.release()
 
 
+def test_a_session_that_was_left_says_so(new_cluster, new_proxy, connect):
+    cluster = new_cluster("abc", "--ttl", "15s")
+    proxy = new_proxy(cluster.tcp["a"])
+    proxy.rules["Ticket"] = proxy.hang  # So the hold keeps the session alive.
+    hold = connect([proxy.addr, cluster.addr["b"]]).lock("x")
+    proxy.await_call("KeepAlive")
+    assert not any("retired" in call.fields for call in proxy.seen("KeepAlive"))
+    cluster.signal("a", signal.SIGTERM)
+    until(lambda: any(call.fields.get("retired") for call in proxy.seen("KeepAlive")))
+    hold.release()
+
+
 def test_without_a_peer_a_hold_is_lost_and_a_wait_ends(new_cluster, connect):
     cluster = new_cluster("a", "--ttl", "1s")
     client = connect(cluster.addr["a"])

@@ -64,10 +64,9 @@ type PeerHold interface {
 	Since() time.Time
 	// Until returns the deadline by the peer's clock, or algo.Never.
 	Until() algo.Instant
-	// Ticket waits until the hold has a ticket. From the first call on, renewed is called for
-	// each longer lease, and Release must mean that the program is out. The function renewed
-	// must not block or call back.
-	Ticket(ctx context.Context, renewed func()) (algo.Ticket, error)
+	// Ticket waits until the hold has a ticket. From the first call on, Release must mean that the
+	// program is out.
+	Ticket(ctx context.Context, p Program) (algo.Ticket, error)
 	// Abandon ends the hold without word from its program. A hold that may have a ticket is
 	// let go, for the given reason. Any other is released, so its program's lease must be over.
 	Abandon(reason string)
@@ -79,11 +78,17 @@ type PeerHold interface {
 // Move is an attempt to resume a hold.
 type Move struct {
 	algo.Ticket
-	Lowest  algo.Token // See Hold.
-	Since   time.Time  // See PeerHold.
-	Step    bool       // See PeerHold.IsStep.
-	Renewed func()     // See PeerHold.Ticket.
-	// Accepted returns a channel that is closed when the program is known to have accepted a lease
-	// from this peer. It is nil if the program is in this process.
-	Accepted func() <-chan struct{}
+	Program
+	Lowest algo.Token // See Hold.
+	Since  time.Time  // See PeerHold.
+	Step   bool       // See PeerHold.IsStep.
+}
+
+// Program is the holder of a ticket, as the peer that carries its hold sees it.
+type Program struct {
+	// Renewed is called for each longer lease. It must not block or call back.
+	Renewed func()
+	// Present returns a channel that is closed when the program is known to have used the hold at this
+	// peer until after the call, or until it has unlocked.
+	Present func() <-chan struct{}
 }

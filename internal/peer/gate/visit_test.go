@@ -81,7 +81,7 @@ func TestRemovalWaitsForAConfirmedClose(t *testing.T) {
 func TestVisitIsShortAndStays(t *testing.T) {
 	run(t, func(c cluster) {
 		v := c.visit(reservation.ToBegin)
-		_, err := v.Ticket(c.soon(), func() {})
+		_, err := v.Ticket(c.soon(), locker.Program{})
 		c.want(err, fault.ErrNoTickets)
 		c.want(c.Peer("a").SetNote(c.soon(), "x", conch.Token(v.Token()), []byte("note"), operator), conch.ErrNotHeld)
 		c.enters(c.rival(c.at("b")), time.Minute)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -17,12 +18,11 @@ import (
 
 // carried is what a hold has from its Issue or Resume on. Node.mu guards it.
 type carried struct {
-	ticket   algo.Ticket
-	issued   chan struct{} // It is closed when the ticket is set.
-	renewed  func()
-	accepted func() <-chan struct{} // See locker.Move. It is nil unless the hold was resumed.
-	letGo    bool                   // This peer has let it go, and has not heard of its end.
-	over     chan struct{}          // It is closed when no peer can resume the hold.
+	ticket  algo.Ticket
+	issued  chan struct{} // It is closed when the ticket is set.
+	program locker.Program
+	letGo   bool          // This peer has let it go, and has not heard of its end.
+	over    chan struct{} // It is closed when no peer can resume the hold.
 }
 
 // finish notes that the program has unlocked, or that a majority refuses the ticket.
@@ -60,8 +60,8 @@ func (n *Node) movable() error {
 }
 
 // Ticket implements locker.PeerHold.
-func (h *Hold) Ticket(ctx context.Context, renewed func()) (algo.Ticket, error) {
-	c, err := h.issue(renewed)
+func (h *Hold) Ticket(ctx context.Context, p locker.Program) (algo.Ticket, error) {
+	c, err := h.issue(p)
 	if err != nil {
 		return algo.Ticket{}, err
 	}
@@ -76,7 +76,7 @@ func (h *Hold) Ticket(ctx context.Context, renewed func()) (algo.Ticket, error) 
 }
 
 // issue asks the process for a ticket, unless the hold is carried already.
-func (h *Hold) issue(renewed func()) (*carried, error) {
+func (h *Hold) issue(p locker.Program) (*carried, error) {
 	n := h.node
 	n.mu.Lock()
 	defer n.unlock()
@@ -92,7 +92,7 @@ func (h *Hold) issue(renewed func()) (*carried, error) {
 	}
 	var key [8]byte
 	_, _ = rand.Read(key[:]) // It never fails.
-	h.carried = &carried{issued: make(chan struct{}), over: make(chan struct{}), renewed: renewed}
+	h.carried = &carried{issued: make(chan struct{}), over: make(chan struct{}), program: p}
 	n.step(algo.Input{Kind: algo.Issue, Lock: h.name, Token: h.token, Ticket: &algo.Ticket{Key: binary.BigEndian.Uint64(key[:])}}, trace.Event{})
 	if h.carried == nil {
 		return nil, errNotYet

@@ -101,7 +101,7 @@ func (n *Node) extend(o *algo.Output) {
 	if h.Extend(o.Deadline, n.margin(), n.now) {
 		n.record(trace.Event{Kind: trace.Extend, Lock: o.Lock, Token: h.token, Lease: n.left(o.Deadline), Took: left, Hidden: h.Hidden(), Reason: n.reason(o.Why)})
 		if h.carried != nil {
-			h.carried.renewed()
+			h.carried.program.Renewed()
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/rpc/fault"
@@ -197,7 +198,7 @@ func TestMemoOlderVoter(t *testing.T) {
 		if err := setNote(h, "one"); !errors.Is(err, fault.ErrNotesUnsupported) || !strings.Contains(err.Error(), "voter c") {
 			t.Errorf("a note in spite of an older voter: %v", err)
 		}
-		if _, err := h.Ticket(t.Context(), nil); !errors.Is(err, fault.ErrNoTickets) || !strings.Contains(err.Error(), "voter c") {
+		if _, err := h.Ticket(t.Context(), locker.Program{}); !errors.Is(err, fault.ErrNoTickets) || !strings.Contains(err.Error(), "voter c") {
 			t.Errorf("a ticket in spite of an older voter: %v", err)
 		}
 		c.wantNote(h, "")

@@ -34,7 +34,7 @@ func (n *Node) Resume(ctx context.Context, name string, m locker.Move, r locker.
 	w := &waiter{granted: make(chan struct{}), hold: Hold{
 		node: n, name: name, token: m.Number, lowest: m.Lowest, since: m.Since,
 		about:   aboutOf(r),
-		carried: &carried{ticket: m.Ticket, over: make(chan struct{}), renewed: m.Renewed, accepted: m.Accepted},
+		carried: &carried{ticket: m.Ticket, over: make(chan struct{}), program: m.Program},
 	}}
 	h := &w.hold
 	h.carried.issued = w.granted

@@ -167,7 +167,9 @@ func (c *Cluster) atHolder(ctx context.Context, e Edit) (Result, error) {
 				return r, err
 			}
 		case i >= 0 && !holders[i].Silent:
-			return c.store(algo.PeerName(holders[i].Peer)).Edit(ctx, e)
+			if r, err := c.store(algo.PeerName(holders[i].Peer)).Edit(ctx, e); look >= looks || !fault.IsAnswer(ctx, err, fault.ErrNotHeld) {
+				return r, err
+			}
 		case i >= 0 || l.Lent != nil || v.Incomplete != "":
 			return Result{}, fault.ErrSilent
 		case look >= looks:

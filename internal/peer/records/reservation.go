@@ -92,7 +92,10 @@ func (l Local) Reserve(ctx context.Context, lock string, token algo.Token, chang
 	if err != nil {
 		return err
 	}
-	return h.Reserve(ctx, change)
+	if err := h.Reserve(ctx, change); err != nil {
+		return err
+	}
+	return h.AwaitProgram(ctx)
 }
 
 // Reservations implements Store.

@@ -97,7 +97,7 @@ func moveMistakes(t *testing.T) {
 		{"the death of any process is an unlock", "HoldMoves", "../session/Session.die", "if alone {", "if true {"},
 		{"a silent program keeps its hold", "IsNotResumed", "../session/Session.lapses", "s.patience()/2 +", "s.patience()*2 +"},
 		{"a stop waits for holds with tickets", "TicketWhileStopping", "../session/Table.Drain", "if !r.letGo {", "if true {"},
-		{"renewals are not pushed", "NotesMove", "../session/Session.begin", "move.Renewed = s.refresh", "move.Renewed = func() {}"},
+		{"renewals are not pushed", "NotesMove", "../session/Session.begin", "s.program(r)", "s.program(r)\nmove.Renewed = func() {}"},
 		{"a call from before the move is admitted", "NotesMove", "../session/Session.admit", "min(want.Sequence, math.MaxUint64-1) + 1", "min(0, math.MaxUint64)"},
 		{"a late Resume keeps the lock", "ResumeAfterRelease", "../session/Session.settle", "case s.resumesReleased(r):", "case false:"},
 		{"anybody may show a ticket", "ResumeNeedsRight", "../session/Session.admit", "if !allowed {", "if !allowed && want.Move == nil {"},

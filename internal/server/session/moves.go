@@ -37,7 +37,7 @@ func (s *Session) Ticket(ctx context.Context, lock string, token algo.Token, enc
 // issue returns the ticket of a hold, even after the hold was let go. A client that has missed
 // the first answer needs it most then.
 func (s *Session) issue(ctx context.Context, r *request, encode func(locker.Move) string) (string, error) {
-	ticket, err := r.hold.Ticket(ctx, s.refresh)
+	ticket, err := r.hold.Ticket(ctx, s.program(r))
 	var text string
 	if err == nil {
 		ticket.Share = r.hold.Share()
@@ -72,38 +72,6 @@ func (s *Session) supersede(r *request) bool {
 	}
 	s.remove(other)
 	return true
-}
-
-// A hold may be resumed after its client has lost it. A client releases such a hold before its next
-// keep-alive. So it has accepted the move if it sends a keep-alive after the grant, which is certain
-// for one that follows an answer from after the grant.
-
-// noteReport records that the answer to a keep-alive lists a hold. The caller holds table.mu.
-func (s *Session) noteReport(r *request) {
-	if r.Move != nil && !r.reported {
-		r.reported, s.reported = true, append(s.reported, r)
-	}
-}
-
-// accept marks the resumed holds that an earlier keep-alive has listed as accepted.
-func (s *Session) accept() {
-	s.table.mu.Lock()
-	defer s.table.mu.Unlock()
-	for _, r := range s.reported {
-		close(r.accepted)
-	}
-	s.reported = nil
-}
-
-// acceptance is locker.Move.Accepted. It wakes a keep-alive that waits for news, so that the caller
-// waits only for a round trip.
-func (s *Session) acceptance(r *request) <-chan struct{} {
-	select {
-	case <-r.accepted:
-	default:
-		s.refresh()
-	}
-	return r.accepted
 }
 
 // These are the reasons to let a hold go, for the trace.

@@ -69,6 +69,8 @@ func (s *Session) awaitNews(ctx context.Context, wait time.Duration) {
 	began, timer := time.Now(), time.NewTimer(wait)
 	defer timer.Stop()
 	select {
+	case <-s.probed:
+		return
 	case <-s.fresh:
 	case <-timer.C:
 	case <-s.table.stopping.Done():
@@ -81,6 +83,7 @@ func (s *Session) awaitNews(ctx context.Context, wait time.Duration) {
 	timer.Reset(gather)
 	select {
 	case <-timer.C:
+	case <-s.probed:
 	case <-ctx.Done():
 	}
 	select {

@@ -55,6 +55,9 @@ func (s *Session) Release(lock string, token algo.Token, lost bool) Released {
 		return Released{Ended: true, Lost: slices.Contains(s.past.lost, id)}
 	}
 	s.remove(r)
+	if !lost {
+		s.confirmRelease(r)
+	}
 	s.table.mu.Unlock()
 	if err := s.release(r, errCancelled, lost); !isLoss(err) {
 		return Released{LetGo: errors.Is(err, fault.ErrLetGo)}

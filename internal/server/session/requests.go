@@ -67,10 +67,9 @@ type request struct {
 	left     algo.Instant // The latest call ended then.
 	changes  changes
 	letGo    bool
-	reported bool          // A keep-alive has been answered since the hold was resumed.
-	accepted chan struct{} // It is closed by the next keep-alive. It is nil without a Move.
-	calls    int           // So many calls are attached.
-	waiting  []*call       // These are the calls that still wait for the grant.
+	unlocked bool    // See confirmRelease.
+	calls    int     // So many calls are attached.
+	waiting  []*call // These are the calls that still wait for the grant.
 }
 
 // attach adds a call to the request that it describes, and begins that request if it is new.
@@ -125,7 +124,6 @@ func (s *Session) admit(want Request, allowed bool) (*request, context.Context, 
 	r := &request{Request: want, cancel: cancel, done: make(chan struct{}), calls: 1}
 	r.Options.ID, r.Options.News, r.Options.Others = locker.NewID(), s.onNews, s.usage.requests
 	if want.Move != nil {
-		r.accepted = make(chan struct{})
 		r.changes.least.Sequence = min(want.Sequence, math.MaxUint64-1) + 1
 	}
 	s.requests[r.ID] = r
@@ -191,8 +189,7 @@ func (s *Session) begin(ctx context.Context, r *request) {
 	if r.Move != nil {
 		go func() {
 			move := *r.Move
-			move.Renewed = s.refresh
-			move.Accepted = func() <-chan struct{} { return s.acceptance(r) }
+			move.Program = s.program(r)
 			hold, err := queue.Resume(ctx, r.Lock, move, r.Options)
 			s.settle(ctx, r, hold, err)
 		}()

@@ -18,6 +18,7 @@ type Session struct {
 	client Options
 	news   chan struct{} // It wakes Watch when a hold is asked for or lost.
 	fresh  chan struct{} // It wakes KeepAlive for the same news, and for longer leases.
+	probed chan struct{} // It wakes KeepAlive for a probe.
 	onNews func()        // It is notify, kept here so that a request does not allocate it.
 
 	releasing sync.Mutex // It is held during Release, and taken before table.mu.
@@ -27,8 +28,8 @@ type Session struct {
 
 	// The mutex table.mu guards the rest.
 	requests map[string]*request // The key is the request's ID.
-	reported []*request          // These resumed holds wait for the next keep-alive. See accept.
-	usage    *usage              // All sessions of the client share it.
+	probes   []*probe
+	usage    *usage // All sessions of the client share it.
 	past     history
 	heard    algo.Instant  // The latest call arrived then.
 	paced    algo.Duration // The client times its calls by this TTL of the peers. See patience.
@@ -42,6 +43,7 @@ type Session struct {
 	asked    int64        // It is the latest reading of the client's clock.
 	got      algo.Instant // That reading arrived then.
 	unwatch  context.CancelCauseFunc
+	retired  bool // See Retire.
 	ended    bool
 }
 

@@ -88,7 +88,7 @@ type Options struct {
 func (t *Table) Open(o Options) (*Session, error) {
 	s := &Session{
 		table: t, id: t.run + "-" + rand.Text() + "." + t.cfg.Peer, client: o,
-		requests: make(map[string]*request), news: make(chan struct{}, 1), fresh: make(chan struct{}, 1),
+		requests: make(map[string]*request), news: make(chan struct{}, 1), fresh: make(chan struct{}, 1), probed: make(chan struct{}, 1),
 	}
 	s.onNews = s.notify
 	t.mu.Lock()

@@ -386,7 +386,9 @@ type KeepAliveRequest struct {
 	// of the session's ttl. After a call that has failed, ask once without waiting.
 	Wait *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
 	// The program has kept the leases of the answer with this listing, and understands renewal.
-	Listing       uint64 `protobuf:"varint,4,opt,name=listing,proto3" json:"listing,omitempty"`
+	Listing uint64 `protobuf:"varint,4,opt,name=listing,proto3" json:"listing,omitempty"`
+	// The program has left this session, and keeps it alive only for holds that cannot move.
+	Retired       bool `protobuf:"varint,5,opt,name=retired,proto3" json:"retired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -447,6 +449,13 @@ func (x *KeepAliveRequest) GetListing() uint64 {
 		return x.Listing
 	}
 	return 0
+}
+
+func (x *KeepAliveRequest) GetRetired() bool {
+	if x != nil {
+		return x.Retired
+	}
+	return false
 }
 
 type KeepAliveResponse struct {
@@ -2991,12 +3000,13 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x04roll\x18\x03 \x01(\v2\x0e.conch.v1.RollR\x04roll\x12/\n" +
 	"\x05grace\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05grace\x12\x1f\n" +
 	"\vno_majority\x18\x05 \x01(\bR\n" +
-	"noMajority\"\x90\x01\n" +
+	"noMajority\"\xaa\x01\n" +
 	"\x10KeepAliveRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x19\n" +
 	"\basked_ns\x18\x02 \x01(\x03R\aaskedNs\x12-\n" +
 	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x18\n" +
-	"\alisting\x18\x04 \x01(\x04R\alisting\"\x92\x03\n" +
+	"\alisting\x18\x04 \x01(\x04R\alisting\x12\x18\n" +
+	"\aretired\x18\x05 \x01(\bR\aretired\"\x92\x03\n" +
 	"\x11KeepAliveResponse\x12'\n" +
 	"\x06leases\x18\x01 \x03(\v2\x0f.conch.v1.LeaseR\x06leases\x12%\n" +
 	"\x05ended\x18\x02 \x03(\v2\x0f.conch.v1.EndedR\x05ended\x12\x1a\n" +

@@ -47,6 +47,7 @@ _NEWER_FIELDS = (
     "now",
     "process",
     "punctual",
+    "retired",
     "sequence",
     "utcOffset",
 )

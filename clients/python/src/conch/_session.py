@@ -163,6 +163,7 @@ class Session:
         self._sent += 1
         number, listed = self._sent, self._listed
         fields = {"wait": format_duration(wait) if wait else None, "listing": listed.get("listing")}
+        fields["retired"] = self.retired
         answer = await link.call(
             "Locks/KeepAlive", None, session=self.id, askedNs=now_ns(), **fields
         )
