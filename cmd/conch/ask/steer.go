@@ -86,8 +86,8 @@ func Unlock() *cobra.Command {
 func (o *steerOptions) checkForce(*cobra.Command, []string) error {
 	switch {
 	case !o.force:
-		return exit.Usage("only the holder of a lock can release it. If you took the lock with conch acquire, use conch release %s --owner NAME. "+
-			"To end somebody else's hold, use --force", words.LockForShell(o.lock))
+		return exit.Usage("only the program that holds a lock can release it; use --force to end its hold anyway. "+
+			"If you took the lock with conch acquire, use conch release %s --owner NAME", words.LockForShell(o.lock))
 	case o.request.Reason == "":
 		return exit.Usage("--reason is required: it is shown to the holder and recorded in the audit log")
 	}
