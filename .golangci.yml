@@ -157,6 +157,7 @@ linters:
           allow:
             - github.com/conchlock/conch/algo/roster
             - github.com/conchlock/conch/internal/access/
+            - github.com/conchlock/conch/internal/hold/nesting
             - github.com/conchlock/conch/internal/jobs/period
             - github.com/conchlock/conch/internal/jobs/reservation
             - github.com/conchlock/conch/internal/lab/

@@ -40,10 +40,10 @@ func lockError(lock string, err error) error {
 	return &LockError{Lock: lock, Err: err, WaitsFor: fault.WaitOf(err).Peers}
 }
 
-// ErrSelfDeadlock means that a call has asked for a lock with the context of a hold of that
-// same lock, so it would have waited for itself. A call also gets it if its program was started by a
-// job of conch lock that holds the lock. If the hold is that of a job (see Once), the error never wraps
-// ErrTaken.
+// ErrSelfDeadlock means that a call would have waited for a hold around it: one whose context the call
+// has, or that of a conch lock that has started the program. If that conch lock runs no job, a try or a
+// call with a deadline fails as it does behind any holder. If the hold is that of a job (see Once), the
+// error never wraps ErrTaken.
 var ErrSelfDeadlock = errors.New("the caller holds it already, and would wait for itself: unlock it first")
 
 // Errors of Hold.Note, Hold.SetNote, Hold.Complete, Once and Every, to compare with errors.Is.

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/hold/nesting"
 	"github.com/conchlock/conch/internal/jobs/memo"
 )
 
@@ -49,7 +51,7 @@ func (h *Hold) TTL() time.Duration { return h.inner.TTL() }
 // the program runs again. Until then the program cannot tell that it has lost the lock,
 // but the resource can, by the token.
 //
-// A call that asks for the same lock with this context would wait for itself, so it fails.
+// A call that asks for the same lock with this context fails if it would wait for this hold.
 // With a context that context.WithoutCancel has detached from this one, it waits its turn.
 func (h *Hold) Context() context.Context { return h.within(h.inner.Context()) }
 
@@ -129,21 +131,22 @@ func scopeOf(ctx context.Context) *scope {
 	return s
 }
 
-// heldWithin returns the hold of m to whose work ctx belongs, or nil if none still lasts.
-// Detached work does not count, because it may outlive the hold.
-func (m *Mutex) heldWithin(ctx context.Context) *Hold {
+// heldWithin returns the shares of the holds of m to whose work ctx belongs, and whether a job has one of
+// these holds. Detached work does not count, because it may outlive the hold.
+func (m *Mutex) heldWithin(ctx context.Context) (shares nesting.Shares, ofJob bool) {
 	if ctx.Done() == nil {
-		return nil
+		return nil, false
 	}
+	var holds []*Hold // Run can give one hold several scopes.
 	for s := scopeOf(ctx); s != nil; s = scopeOf(s.parent) {
-		if held := s.hold.mutex; held.from == m.from && held.name == m.name && s.hold.inner.Err() == nil {
+		if h := s.hold; h.mutex.from == m.from && h.mutex.name == m.name && h.inner.Err() == nil && !slices.Contains(holds, h) {
 			if detachments(ctx) > detachments(s.parent) {
-				return nil
+				break
 			}
-			return s.hold
+			holds, shares, ofJob = append(holds, h), append(shares, h.inner.Share()), ofJob || h.run != nil
 		}
 	}
-	return nil
+	return shares, ofJob
 }
 
 // detachments counts the calls of context.WithoutCancel that led to ctx. Package context

@@ -3,13 +3,11 @@ package conch
 import (
 	"context"
 	"errors"
-	"os"
-	"strconv"
-	"strings"
+	"fmt"
 
-	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/hold/nesting"
 	"github.com/conchlock/conch/internal/rpc/fault"
-	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/view"
 )
 
@@ -18,50 +16,84 @@ import (
 var errInsideJob = fault.Errorf(ErrSelfDeadlock, "it is held by the job that has started this program: "+
 	"the program takes the lock itself, so start the program directly, or give the job a lock with another name")
 
-// outerJob is what the environment says about a job of conch lock that holds a lock.
-type outerJob struct {
-	token  string // empty if there is no such job
-	inside bool   // The job ends only after this process has.
-}
+// errInsideCommand is the error inside any other hold of conch lock.
+var errInsideCommand = fault.Errorf(errors.Join(ErrSelfDeadlock, nesting.ErrItself), "%v", nesting.ErrItself)
 
-func outerJobOf(lock string) (j outerJob) {
-	for line := range strings.Lines(os.Getenv(period.JobsEnv)) {
-		if f := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 3); len(f) == 3 && f[2] == lock {
-			pid, _ := strconv.Atoi(f[0])
-			j = outerJob{f[1], pid > 0 && command.Inside(pid)}
-		}
+// acquireUnlessNested acquires the lock, unless the call would wait for a hold around it.
+func (m *Mutex) acquireUnlessNested(ctx context.Context, s settings) (*Hold, error) {
+	own, ofJob := m.heldWithin(ctx)
+	if own.KeepOut(s.Share) {
+		return nil, selfDeadlock(s.Try && !ofJob)
 	}
-	return j
-}
-
-// acquireOutsideJob acquires the lock, unless the job that has started this program holds it.
-func (m *Mutex) acquireOutsideJob(ctx context.Context, s settings) (*Hold, error) {
-	outer := outerJobOf(m.name)
-	held, known := m.heldBy(ctx, outer, s.Try)
-	if token, lock, _ := strings.Cut(os.Getenv(period.RerunEnv), " "); !held && lock == m.name { // Release 0.5 sets only this.
-		held, _ = m.heldBy(ctx, outerJob{token: token}, s.Try || s.isJob())
-	}
-	if held {
+	inJob, maybe := m.insideJob(ctx, s.Try, s.isJob())
+	if inJob {
 		return nil, errInsideJob
 	}
-	h, err := m.request(ctx, s)
-	if err != nil && outer.inside && !known && (errors.Is(err, ErrNotAcquired) || ctx.Err() != nil) {
+	waiting, progress, stop := m.watchNesting(ctx, s.Request)
+	defer stop(nil)
+	s.Progress = progress
+	h, err := m.request(waiting, s)
+	switch {
+	case err != nil && maybe && (errors.Is(err, ErrNotAcquired) || ctx.Err() != nil):
 		return nil, errInsideJob
+	case len(own) > 0 && errors.Is(err, ErrTaken):
+		return nil, selfDeadlock(!ofJob)
 	}
 	return h, err
 }
 
-// heldBy reports whether a request must fail because a job holds the lock. A process that has left the
-// job, such as its successor, may wait. Known is true if the peers have named a holder that answers.
-func (m *Mutex) heldBy(ctx context.Context, j outerJob, try bool) (held, known bool) {
+// selfDeadlock returns the error for a call with the context of a hold. For taken, see errInsideJob.
+func selfDeadlock(taken bool) error {
+	if taken {
+		return fmt.Errorf("%w: %w", ErrSelfDeadlock, ErrTaken)
+	}
+	return ErrSelfDeadlock
+}
+
+// insideJob reports whether a request must fail because the job that has started this program holds the
+// lock. A process that has left the job may wait. Maybe is true if the peers cannot confirm the job's hold.
+func (m *Mutex) insideJob(ctx context.Context, try, isJob bool) (held, maybe bool) {
+	token, ask := nesting.Rerun(m.name)
+	ask = ask && (try || isJob)
+	if jobs := nesting.Read(nesting.JobsEnv, m.name); len(jobs) > 0 {
+		job := jobs[len(jobs)-1]
+		tie := job.Tie()
+		maybe = tie >= nesting.Unsure || try && tie == nesting.Detached
+		token, ask = job.Token, maybe || try
+	}
 	peers, ok := m.from.(interface {
 		Look(ctx context.Context, lock string) (view.View, error)
 	})
-	if ask := j.token != "" && (j.inside || try); !ask || !ok {
-		return false, false
+	if !ask || !ok {
+		return false, maybe
 	}
-	// The environment may be about a hold that has ended, or about another cluster.
 	v, _ := peers.Look(ctx, m.name) // After an error, the view has no holder.
 	h := v.Lock(m.name).Holder
-	return h != nil && strconv.FormatUint(h.Token, 10) == j.token, h != nil && !h.Silent
+	hidden := h == nil || h.Silent || h.IsReservation() && len(v.Silent) > 0 // A silent peer may run a step.
+	return h != nil && h.Token == token, maybe && hidden
+}
+
+// watchNesting returns the context and the Progress for a request. The context ends if the request
+// waits for a hold around it. Inside conch lock, a wait with a deadline ends with its own error instead.
+func (m *Mutex) watchNesting(ctx context.Context, r locker.Request) (context.Context, locker.Progress, context.CancelCauseFunc) {
+	var around nesting.Holds
+	if _, limited := ctx.Deadline(); !limited {
+		around = nesting.Read(nesting.HoldsEnv, m.name)
+	}
+	share, tell := r.Share, r.Progress
+	if own, _ := m.heldWithin(ctx); r.Try || len(own)+len(around) == 0 { // A Progress costs a view at each change.
+		return ctx, tell, func(error) {}
+	}
+	waiting, stop := context.WithCancelCause(ctx)
+	return waiting, func(place int, l view.Lock) {
+		if tell != nil {
+			tell(place, l)
+		}
+		own, _ := m.heldWithin(ctx)
+		if outer, _ := around.In(&l, nesting.Awaited); outer.Block(share, place, l.Waiters) {
+			stop(errInsideCommand)
+		} else if append(outer, own...).Block(share, place, l.Waiters) {
+			stop(ErrSelfDeadlock)
+		}
+	}, stop
 }

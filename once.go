@@ -3,11 +3,14 @@ package conch
 import (
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
+	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/view"
 )
 
 // ErrDone is returned by Lock, TryLock and Do if the run for which they were to acquire
@@ -54,9 +57,10 @@ type jobSettings struct {
 	attempts     *int
 	rerun, force bool
 
-	program    string
-	warn       func(string)
-	beginLater bool // The caller records that the run begins, when it has all its locks.
+	program        string
+	warn           func(string)
+	recordProgress locker.Progress
+	beginLater     bool // The caller records that the run begins, when it has all its locks.
 }
 
 // isJob reports whether a call acquires its lock for a run.
@@ -261,6 +265,31 @@ func WithProgram(name string) Option {
 // time, in order. Renewals never wait for f.
 func WithWarnings(f func(warning string)) Option {
 	return func(o *settings) { o.warn = f }
+}
+
+// WithRecordProgress is like WithProgress, but the calls begin only when a job (see Once) has the lock and
+// waits for the voters to read or write its record. Until then, the caller is not sent the lock's queue.
+func WithRecordProgress(f func(place int, l view.Lock)) Option {
+	return func(o *settings) { o.recordProgress = f }
+}
+
+// withRecordProgress returns the settings of one call, whose Progress includes that of WithRecordProgress.
+func (s settings) withRecordProgress() settings {
+	tell := s.recordProgress
+	if tell == nil {
+		return s
+	}
+	var begun atomic.Bool
+	if s.Progress == nil {
+		s.Muted = func() bool { return !begun.Load() }
+	}
+	WithProgress(func(place int, l view.Lock) {
+		if begun.Load() || l.Holder != nil && l.Holder.Peer == "" {
+			begun.Store(true)
+			tell(place, l)
+		}
+	})(&s)
+	return s
 }
 
 // warner returns the function of WithWarnings, or the default.

@@ -81,14 +81,17 @@ func (r *Reservation) TryAcquire(ctx context.Context, length time.Duration) erro
 func (r *Reservation) acquire(ctx context.Context, length time.Duration, try bool) error {
 	return r.call(reservation.CheckLength(length), func(o reserved.Owner, request locker.Request) error {
 		request.Try = try
-		inJob, _ := r.mutex.heldBy(ctx, outerJobOf(r.mutex.name), try)
-		if inJob || r.mutex.heldWithin(ctx) != nil { // Only the owner's own step does not keep it waiting.
+		inJob, _ := r.mutex.insideJob(ctx, try, false)
+		if own, _ := r.mutex.heldWithin(ctx); inJob || len(own) > 0 { // Only the owner's own step does not keep it waiting.
 			if err := o.Renew(ctx, length); !fault.IsAnswer(ctx, err, ErrNotReserved) {
 				return err
 			}
 			return ErrSelfDeadlock
 		}
-		err := o.Acquire(ctx, request, length)
+		waiting, progress, stop := r.mutex.watchNesting(ctx, request)
+		defer stop(nil)
+		request.Progress = progress
+		err := o.Acquire(waiting, request, length)
 		if try && err != nil {
 			return outcome(ctx, err)
 		}

@@ -108,7 +108,7 @@ func (s *session) acquire(ctx context.Context, lock string, o locker.Request) (h
 	defer s.tellMachine(failover.Settled)
 	w := &conchv1.AcquireRequest{Session: s.id, RequestId: s.wish(), Lock: lock, Try: o.Try, Label: o.Label, Trace: o.Trace, Leads: o.Leads, Share: shareOf(o.Share)}
 	w.Owner, w.Purpose = o.Claim.Owner, conchv1.Purpose(o.Claim.Purpose)
-	tell := o.Progress
+	tell := o.Listener()
 	defer tell.Report(func(ctx context.Context) { s.progress(ctx, w, tell) })()
 	again := false // The peer may have heard of the request before.
 	for retry := newBackoff(); ; {

@@ -1,25 +1,21 @@
 package lock
 
 import (
-	"errors"
+	"context"
 	"fmt"
 	"os"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/jobs/period"
-	"github.com/conchlock/conch/internal/sys/command"
+	"github.com/conchlock/conch/internal/hold/nesting"
 	"github.com/conchlock/conch/view"
 )
 
 // environment tells a command of its hold, and of those around it.
-func environment(hold *held, rerun bool) []string {
+func (o *lockOptions) environment(hold *held) []string {
 	var locks, around []string
 	for _, h := range hold.each {
 		locks = append(locks, h.Lock())
@@ -30,12 +26,13 @@ func environment(hold *held, rerun bool) []string {
 		fmt.Sprintf("%s=%d", tokenEnv, hold.Token()),
 		settings.WithLines(heldEnv, locks),
 		settings.WithLines(settings.HeldByEnv, around),
+		settings.WithLines(nesting.ScopesEnv, []string{nesting.ScopeLine(os.Getpid(), o.commandOnly)}),
 	}
 	if key := hold.Key(); key != "" {
-		env = append(env, keyEnv+"="+key, settings.WithLines(period.JobsEnv, around))
+		env = append(env, keyEnv+"="+key, settings.WithLines(nesting.JobsEnv, around))
 	}
-	if rerun {
-		env = append(env, fmt.Sprintf("%s=%d %s", period.RerunEnv, hold.Token(), hold.Lock()))
+	if o.once.rerun {
+		env = append(env, fmt.Sprintf("%s=%d %s", nesting.RerunEnv, hold.Token(), hold.Lock()))
 	}
 	switch _, around := os.LookupEnv(lowestEnv); {
 	case hold.Lowest() != hold.Token():
@@ -46,76 +43,50 @@ func environment(hold *held, rerun bool) []string {
 	return env
 }
 
-// errItself says that a wait would last for ever.
-var errItself = errors.New("it is held by a command that runs this one: it would wait for itself")
-
-// around is what the environment tells of the present holders of a lock.
-type around struct {
-	outer []algo.Share // These holds end only after this process has.
-	other int          // This process has a hold, and is no ancestor; 0 if there is none.
-}
-
-// heldAround finds the holds of a lock that the environment tells of.
-func heldAround(l *view.Lock) (a around) {
-	lines := strings.Split(os.Getenv(settings.HeldByEnv), "\n")
-	for _, h := range show.Holders(l) {
-		for _, line := range lines {
-			pid, hold, _ := strings.Cut(line, " ")
-			process, _ := strconv.Atoi(pid)
-			if process <= 0 || hold != fmt.Sprintf("%d %s", h.Token, l.Name) {
-				continue
-			}
-			if command.Inside(process) {
-				a.outer = append(a.outer, shareOf(h.Share))
-			} else {
-				a.other = process
-			}
-			break
-		}
+// notForItself makes a mutex stop waiting for a hold around this process. Unlike a program, the command
+// also stops if it has a time limit, or is unsure whether the hold waits for it. In the other doubtful
+// cases, it says what the wait depends on.
+func (o *lockOptions) notForItself(m *conch.Mutex, stop func(error)) *conch.Mutex {
+	around := nesting.Read(nesting.HoldsEnv, m.Name())
+	if len(around) == 0 {
+		return m // With a Progress, the peer would send the whole queue at each change.
 	}
-	return a
-}
-
-// shareOf reads the share of a holder or waiter. An empty one is the whole lock.
-func shareOf(text string) algo.Share {
-	s, _ := algo.ParseShare(text)
-	return s
-}
-
-// keepsOut reports whether the outer holds leave no room for a share, even when all others
-// have left.
-func (a around) keepsOut(s algo.Share) bool {
-	taken := uint64(s.Take)
-	for _, outer := range a.outer {
-		if taken += uint64(outer.Take); outer.Whole() || s.Whole() || taken > uint64(outer.Of) {
-			return true
-		}
-	}
-	return false
-}
-
-// blocks reports whether the outer holds keep out a request, or one of the waiters before it:
-// nobody overtakes these.
-func (a around) blocks(own algo.Share, before []view.Waiter) bool {
-	return a.keepsOut(own) || slices.ContainsFunc(before, func(w view.Waiter) bool { return a.keepsOut(shareOf(w.Share)) })
-}
-
-// notForItself returns an option that ends the wait for a hold that ends only after this
-// process. Where that cannot be told for sure, it says what the wait depends on.
-func notForItself(share *shareFlags, stop func(error), say func(text string)) conch.Option {
 	var once sync.Once
-	return conch.WithProgress(func(place int, l view.Lock) {
-		switch a := heldAround(&l); {
-		case a.blocks(share.of(l.Name), l.Waiters[:max(0, place-1)]):
-			stop(errItself)
-		case len(a.outer) > 0 && len(a.outer) < len(show.Holders(&l)) && share.slots > 0:
+	return m.With(conch.WithProgress(func(place int, l view.Lock) {
+		switch outer, loose := around.In(&l, nesting.Unsure); {
+		case outer.Block(o.share.of(l.Name), place, l.Waiters):
+			stop(nesting.ErrItself)
+		case len(outer) > 0 && len(outer) < len(show.Holders(&l)) && o.share.slots > 0:
 			once.Do(func() {
-				say(fmt.Sprintf("waiting for a slot of %q, while a parent of this command holds another slot: if the other holders do the same, all are blocked", l.Name))
+				o.say(fmt.Sprintf("waiting for a slot of %q, while a parent of this command holds another slot: if the other holders do the same, all are blocked", l.Name))
 			})
-		case a.other != 0:
+		case loose != 0:
 			once.Do(func() {
-				say(fmt.Sprintf("lock %q is held by process %d, from which this process has inherited its environment: if that process waits for this one, both are blocked", l.Name, a.other))
+				o.say(fmt.Sprintf("lock %q is held by process %d, from which this process has inherited its environment: if that process waits for this one, both are blocked", l.Name, loose))
 			})
 		}
-	})
+	}))
+}
+
+// keptOut reports whether the holds around this process leave no room for its request.
+func (o *lockOptions) keptOut(l *view.Lock) bool {
+	outer, _ := nesting.Read(nesting.HoldsEnv, l.Name).In(l, nesting.Unsure)
+	return outer.KeepOut(o.share.of(l.Name))
+}
+
+// insideReservation reports whether a step or a long lease around this process has the lock.
+func (o *lockOptions) insideReservation(ctx context.Context, name string) bool {
+	if o.peer.Name != "" || len(nesting.Read(nesting.HoldsEnv, name)) == 0 {
+		return false
+	}
+	c, err := o.local.Dial()
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, exit.AnswerTime)
+	defer cancel()
+	v, _ := c.Look(ctx, name) // After an error, the view has no holder.
+	l := v.Lock(name)
+	return l.Holder != nil && l.Holder.Reservation != nil && o.keptOut(&l)
 }

@@ -142,7 +142,7 @@ func (o *detachedOptions) runAcquire(ctx context.Context, m *conch.Mutex) error 
 func (o *detachedOptions) awaitReservation(ctx context.Context, m *conch.Mutex, owner string) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	m = m.With(notForItself(&o.share, stop, o.say))
+	m = o.notForItself(m, stop)
 	if out := o.terminal(); !o.try && show.Redraws(out) {
 		line := newWaitLine(out, m.Name())
 		defer line.end()

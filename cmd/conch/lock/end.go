@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/hold/nesting"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/view"
@@ -25,7 +26,7 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	switch {
 	case ctx.Err() != nil:
 		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
-	case errors.Is(err, errItself), errors.Is(err, conch.ErrNotesFull):
+	case errors.Is(err, nesting.ErrItself), errors.Is(err, conch.ErrNotesFull):
 	case errors.Is(err, conch.ErrSelfDeadlock): // With --code-not-acquired 0, the job around would succeed.
 		return exit.With(exit.NotAcquired, text)
 	case errors.Is(err, conch.ErrNotReserved):
@@ -37,6 +38,8 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	case errors.Is(err, conch.ErrNoJob):
 		return exit.With(exit.NotAcquired, fmt.Errorf("%w; conch jobs lists the names of the jobs", text))
 	case errors.Is(err, conch.ErrNotAcquired) && errors.Is(err, conch.ErrNoRecord): // Nobody else runs it.
+	case errors.Is(err, conch.ErrNotAcquired) && o.insideReservation(ctx, name): // Nobody else does the work.
+		text = fmt.Errorf("lock %q: %w; %w", name, conch.ErrNotAcquired, nesting.ErrItself)
 	case errors.Is(err, conch.ErrTaken) && o.codeNotAcquired == exit.OK:
 		return exit.With(exit.OK, nil) // The user expects that another one has it.
 	case errors.Is(err, conch.ErrNotAcquired):
@@ -89,8 +92,8 @@ func (o *lockOptions) inTheWay(ctx context.Context, name string) (way string, bu
 		return "", false
 	}
 	l := v.Lock(name)
-	if heldAround(&l).keepsOut(o.share.of(l.Name)) {
-		return "; " + errItself.Error(), isBusy(l)
+	if o.keptOut(&l) {
+		return "; " + nesting.ErrItself.Error(), isBusy(l)
 	}
 	if l.Holder == nil && v.Blocked == "" { // A released peer tells of a lost majority only in its health.
 		if h, err := c.Health(ctx); err == nil && !h.Ready && !h.Majority {

@@ -129,7 +129,7 @@ func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, u
 		}
 	})()
 	j.options.acquired(hold)
-	env := slices.Concat(environment(hold, j.options.once.rerun), j.options.local.HandOver())
+	env := slices.Concat(j.options.environment(hold), j.options.local.HandOver())
 	result = j.program.Run(ctx, hold, env...)
 	exit.LendSignals(ctx, false)
 	result.Ours = result.Ours || exit.SentToUs(ctx, result.Signal)

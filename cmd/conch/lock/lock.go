@@ -308,7 +308,7 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 	if p, ok := from.(*part); ok {
 		defer context.AfterFunc(p.shared.Gone, func() { stop(errPeerEnded) })()
 	}
-	options := []conch.Option{conch.WithLabel(o.label), conch.WithTrace(o.trace), notForItself(&o.share, stop, o.say)}
+	options := []conch.Option{conch.WithLabel(o.label), conch.WithTrace(o.trace)}
 	if o.service {
 		options = append(options, conch.AsLeader())
 	}
@@ -319,15 +319,15 @@ func (o *lockOptions) acquire(ctx context.Context, from conch.Locks, name string
 		defer line.end()
 		options = append(options, conch.WithProgress(line.tell))
 	}
-	first := o.share.mutex(from, name).With(options...).With(o.reserve.options(name, say)...)
+	first := o.notForItself(o.share.mutex(from, name), stop).With(options...).With(o.reserve.options(name, say)...)
 	if o.once.isJob() {
 		slow, end := warnIfSlow(say, show.IsTerminal(o.terminal()))
 		defer end()
-		first = first.With(o.once.options(name, say)...).With(conch.WithProgress(slow))
+		first = first.With(o.once.options(name, say)...).With(conch.WithRecordProgress(slow))
 	}
 	var others []*conch.Mutex
 	for _, other := range o.share.and {
-		others = append(others, from.Mutex(other).With(options...))
+		others = append(others, o.notForItself(from.Mutex(other), stop).With(options...))
 	}
 	var hold *held
 	err := o.await(ctx, func(ctx context.Context, try bool) (err error) {

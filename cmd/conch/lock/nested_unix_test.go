@@ -8,11 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/testkit/child"
-	"github.com/conchlock/conch/view"
 )
 
 // A command inside another one waits for a slot that somebody else has, and says so.
@@ -42,37 +40,5 @@ func TestNestedSlotWithoutRoom(t *testing.T) {
 	r := conchtest.StartLock(t, addr, strings.Fields("pool --slots 2"+slot+slot+" -- true")...)
 	if code := r.Wait(); code != exit.NotAcquired || !strings.Contains(r.Err.String(), "it would wait for itself") {
 		t.Errorf("exit %d, %s", code, r.Err.String())
-	}
-}
-
-func TestAroundBlocks(t *testing.T) {
-	t.Parallel()
-	shares := func(list string) (all []algo.Share) {
-		for text := range strings.FieldsSeq(list) {
-			all = append(all, shareOf(text))
-		}
-		return all
-	}
-	for _, c := range []struct {
-		outer, own, before string
-		want               bool
-	}{
-		{"", "whole", "whole", false},
-		{"whole", "1/2", "", true},
-		{"1/2", "whole", "", true},
-		{"1/2", "1/2", "1/2 1/2", false},
-		{"1/3 1/3", "1/3", "", false},
-		{"1/3 1/3", "2/3", "", true},
-		{"1/3", "1/3", "1/3 3/3", true},
-		{"1", "1", "1", false},
-		{"1", "1", "whole", true},
-	} {
-		var before []view.Waiter
-		for text := range strings.FieldsSeq(c.before) {
-			before = append(before, view.Waiter{Share: text})
-		}
-		if got := (around{outer: shares(c.outer)}).blocks(shareOf(c.own), before); got != c.want {
-			t.Errorf("%+v: got %v", c, got)
-		}
 	}
 }

@@ -188,7 +188,7 @@ const slowTime = 2 * time.Second
 // isOurs reports whether this command has the lock, and waits to hear whether it is to run.
 func isOurs(l *view.Lock) bool { return l.Holder != nil && l.Holder.Peer == "" }
 
-// warnIfSlow returns a function for conch.WithProgress. Until end is called, it tells the user if the
+// warnIfSlow returns a function for conch.WithRecordProgress. Until end is called, it tells the user if the
 // voters do not say whether the command is to run. Others cannot get the lock meanwhile.
 func warnIfSlow(say func(string), terminal bool) (progress func(int, view.Lock), end func()) {
 	after := reservation.ShortOutage // Cron would mail the warning.

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/hold/nesting"
 	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/internal/server/inbound"
 	"github.com/conchlock/conch/internal/sys/command"
@@ -107,14 +108,8 @@ func (f *Client) setDefaults(with url.Values) (err error) {
 	return err
 }
 
-// HeldByEnv tells conch lock of the holds around it. Each has a line: the process of the
-// conch lock that holds it, the token, and the lock. CONCH_HELD has the locks alone.
-//
-// An environment lives longer than the holds it tells of: a daemon keeps it, and so does
-// what at or sbatch runs later. It may also tell of a lock in another cluster. So a line is
-// believed only if the peer says that the lock is held with that token, and only the
-// process tells whether its command waits for this one.
-const HeldByEnv = "CONCH_HELD_BY"
+// HeldByEnv tells a command of the holds around it.
+const HeldByEnv = nesting.HoldsEnv
 
 // maxAround bounds how many holds an environment tells of: a job that starts its own
 // successor passes them on for ever.

@@ -57,6 +57,16 @@ type Request struct {
 	News func()
 	// Progress, if not nil, is told what Acquire waits for.
 	Progress Progress
+	// Muted, if not nil, reports whether the caller has no use for Progress yet.
+	Muted func() bool
+}
+
+// Listener returns the Progress for a wait that begins now, which may be nil.
+func (r *Request) Listener() Progress {
+	if r.Muted != nil && r.Muted() {
+		return nil
+	}
+	return r.Progress
 }
 
 // TryFor is how long a try waits for an answer. This is many round trips of any network in

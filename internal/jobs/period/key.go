@@ -135,10 +135,3 @@ func parseZoned(start, length string, zone *time.Location) (Period, bool) {
 	s.zone = zone
 	return s.At(t), true
 }
-
-// RerunEnv tells the command of conch lock --rerun of the hold around it: the token, a space and the lock.
-const RerunEnv = "CONCH_RERUN"
-
-// JobsEnv tells a command of the holds of the jobs around it, the innermost last. Each line has the
-// holder's process ID, the token and the lock, separated by spaces.
-const JobsEnv = "CONCH_HELD_BY_JOB"

@@ -91,3 +91,20 @@ func (k Kind) Release(t testing.TB, at conch.Locks, name string) {
 		}
 	}
 }
+
+// Locks returns a peer or a client whose method Mutex is that of the kind.
+func (k Kind) Locks(t testing.TB, at conch.Locks) conch.Locks { return locks{at, t, k} }
+
+type locks struct {
+	conch.Locks
+	t    testing.TB
+	kind Kind
+}
+
+func (l locks) Mutex(name string) *conch.Mutex { return l.kind.Mutex(l.t, l.Locks, name) }
+
+// Outlives returns how much longer than a plain hold this kind may outlive its holder.
+func (k Kind) Outlives() time.Duration { return map[Kind]time.Duration{Lease: Length}[k] }
+
+// AskError returns the error of AskHolder, which is nil unless the kind cannot be asked.
+func (k Kind) AskError() error { return map[Kind]error{Lease: conch.ErrSilent}[k] }

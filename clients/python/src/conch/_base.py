@@ -16,7 +16,6 @@ from . import _address, _arguments, _credential, _long_lease, _loop, _nested, _o
 from ._acquiring import acquire
 from ._arguments import Duration
 from ._client import DEFAULT_TTL, Client, Settings
-from ._clock import now
 from ._errors import ConchError, Lost
 from ._grant import Asked
 from ._jobs import DEFAULT_WAIT, Run, complete, default_wait, failure_of
@@ -87,13 +86,6 @@ class _LazySettings:
         return found
 
 
-class _RunningJobs(weakref.WeakValueDictionary[str, Holding]):
-    """The holds of a client's jobs, by lock. Unlike its base, it lets pickle copy a new client."""
-
-    def __reduce__(self) -> tuple[type, tuple[()]]:
-        return type(self), ()
-
-
 class BaseConch:
     """The settings of a client, and its life in this process and in forked ones."""
 
@@ -130,7 +122,6 @@ class BaseConch:
         self.closed = False
         self._lazy = lazy
         self._clients: dict[int, Client] = {}
-        self._jobs = _RunningJobs()
         self._closer: int | None = None  # It is the thread that has called close.
         # Every hold refers to its client, so a client is only collected when it holds nothing.
         # At exit, other threads or child processes may still work, so the leases must run out.
@@ -158,10 +149,6 @@ class BaseConch:
             return lambda: _loop.spawn(asyncio.sleep(0))
         return functools.partial(_long_lease.close_client, self._client)
 
-    def _is_inside_job(self, lock: str) -> bool:
-        outer = self._jobs.get(_nested.normal(lock))
-        return outer is not None and outer.block == _nested.caller() and not outer.has_ended()
-
     def _acquiring(
         self,
         want: Message,
@@ -179,9 +166,8 @@ class BaseConch:
         length = None if lease is None else _owner.checked_length("lease", lease)
         name = None if owner is None else _owner.checked_name(owner)
         client, end = self._client, _arguments.end_of_wait(wait)
-        lock, tries = want["lock"], end <= now()
-        if self._is_inside_job(lock):
-            raise _nested.held_around(lock)
+        lock = want["lock"]
+        nested = _nested.Request(self, want, end, run is not None)
 
         def request() -> Awaitable[Holding]:
             if length:
@@ -192,14 +178,12 @@ class BaseConch:
 
         async def take() -> Holding:
             while True:
-                async with _nested.outside_job(client, lock, tries, run is not None):
+                async with nested.guard(client):
                     tenure = await request()
                 tenure.owner, tenure.run = self, run
                 try:
-                    if run:
-                        if isinstance(tenure, Tenure):  # A long lease has begun its run already.
-                            await run.begin(tenure.memo, tenure.token, end)
-                        self._jobs[_nested.normal(lock)] = tenure
+                    if run and isinstance(tenure, Tenure):  # A long lease has begun its run.
+                        await run.begin(tenure.memo, tenure.token, end)
                     return tenure
                 except ConchError as error:
                     await tenure.release()
@@ -270,7 +254,7 @@ class BaseHold:
 
     def _enter_block(self) -> None:
         self.check()
-        self._tenure.block = _nested.caller()
+        _nested.enter_block(self._tenure, self._tenure.run is not None)
 
     def _judge_block(self, error: BaseException | None) -> str | None:
         """Return why the run has failed, given the exception that has ended its with block."""
@@ -335,7 +319,7 @@ def leave(
 async def _leave(tenure: Holding, failure: str | None, closed: bool) -> None:
     if tenure.has_left:
         return
-    tenure.has_left = True
+    tenure.has_left, tenure.block = True, None
     try:
         if tenure.run:
             await tenure.run.finish(tenure.memo, failure)

@@ -32,6 +32,11 @@ def _eventlet() -> Any:
     return sys.modules["eventlet"] if _lookup("eventlet.patcher", "already_patched") else None
 
 
+def is_patched() -> bool:
+    """Report whether the program's threads are greenlets."""
+    return bool(_gevent() or _eventlet())
+
+
 def _lookup(module: str, name: str) -> object:
     return getattr(sys.modules.get(module), name, None)
 
@@ -47,7 +52,7 @@ def original(module: str, name: str) -> Any:
 
 def start_thread(work: Callable[[], object], name: str) -> None:
     """Start a daemon thread of the operating system. No other greenlet runs during the call."""
-    if _gevent() or _eventlet():
+    if is_patched():
         original("_thread", "start_new_thread")(work, ())
     else:
         threading.Thread(target=work, name=name, daemon=True).start()
@@ -55,7 +60,7 @@ def start_thread(work: Callable[[], object], name: str) -> None:
 
 def new_selector() -> selectors.BaseSelector:
     """Return a selector that, unlike epoll and kqueue, shares no state with a forked child."""
-    if sys.platform == "win32" or not (_gevent() or _eventlet()):
+    if sys.platform == "win32" or not is_patched():
         return getattr(selectors, "PollSelector", selectors.SelectSelector)()
 
     # gevent changes the standard class in place, and eventlet deletes it.

@@ -142,14 +142,11 @@ class Owner:
                     raise
             await asyncio.sleep(next(pauses))
 
-    async def acquire(self, length: float, end: float, inside_job: bool) -> None:
-        """Wait for the lock and reserve it (L2). inside_job says that the caller holds the lock."""
-        tries = end <= now()
+    async def acquire(self, length: float, end: float, nested: _nested.Request) -> None:
+        """Wait for the lock and reserve it (L2)."""
 
         async def begin() -> bool:
-            if inside_job:
-                raise _nested.held_around(self.lock)
-            async with _nested.outside_job(self.client, self.lock, tries, False):
+            async with nested.guard(self.client):
                 await self.visit(TO_BEGIN, end, lambda visit: self.write(visit, BEGIN, length, end))
             return True
 

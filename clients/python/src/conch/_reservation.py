@@ -7,8 +7,9 @@ from collections.abc import Awaitable, Callable
 
 from . import _loop
 from ._arguments import Duration, end_of_wait
-from ._base import BaseConch
+from ._base import BaseConch, request_for
 from ._jobs import WAIT
+from ._nested import Request
 from ._owner import Owner, checked_length, checked_name, new_name
 
 
@@ -25,8 +26,9 @@ class _BaseReservation:
         return Owner(self._conch._client, self.lock, self.owner, self._label)
 
     def _acquiring(self, length: Duration, wait: Duration | None) -> Callable[[], Awaitable[None]]:
-        seconds, inside = checked_length("length", length), self._conch._is_inside_job(self.lock)
-        return functools.partial(self._as_owner().acquire, seconds, end_of_wait(wait), inside)
+        seconds, end = checked_length("length", length), end_of_wait(wait)
+        nested = Request(self._conch, request_for(self.lock, self._label), end, False)
+        return functools.partial(self._as_owner().acquire, seconds, end, nested)
 
     def _renewing(self, length: Duration, wait: Duration | None) -> Callable[[], Awaitable[None]]:
         seconds = checked_length("length", length)
