@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/view"
 )
@@ -32,10 +33,10 @@ func newClient(t *testing.T, addr string) *client.Client {
 // A client sees and steers as a peer does, and with the same errors.
 func TestSeeAndSteer(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		cluster := conchtest.New(t, 2)
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		cluster := kind.Cluster(t, 2)
 		peers := cluster.Peers()
-		hold, err := peers[0].Mutex("x").Lock(t.Context(), conch.WithLabel("a program"))
+		hold, err := kind.Mutex(t, peers[0], "x").Lock(t.Context(), conch.WithLabel("a program"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,7 +55,7 @@ func TestSeeAndSteer(t *testing.T) {
 			}); err != enough || len(seen.Locks) != 1 {
 				t.Errorf("%T.Watch: %+v, %v", see, seen, err)
 			}
-			if h, err := see.AskHolder(t.Context(), "x", why); err != nil || h.Token != uint64(hold.Token()) {
+			if h, err := see.AskHolder(t.Context(), "x", why); !errors.Is(err, kind.AskError()) || err == nil && h.Token != uint64(hold.Token()) {
 				t.Errorf("%T.AskHolder: %+v, %v", see, h, err)
 			}
 			const name = `it is held with another token`
@@ -73,6 +74,9 @@ func TestSeeAndSteer(t *testing.T) {
 		}
 		if h, err := cluster.Client("b").EndAnyHold(t.Context(), "x", why); err != nil || h.Peer != "a" {
 			t.Errorf("EndAnyHold: %+v, %v", h, err)
+		}
+		if kind == holdkind.Lease { // It learns of force at its next renewal.
+			<-hold.Context().Done()
 		}
 		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
 			t.Errorf("its holder: %v", err)

@@ -10,17 +10,17 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 )
 
 // Without a majority a program hears for whom its note waits and, when the lease has ended,
 // that its hold is lost.
 func TestNoteWithoutMajority(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		cluster := conchtest.New(t, 3)
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		cluster := kind.Cluster(t, 3)
 		c := cluster.Client("a")
-		hold, err := c.Mutex("x").Lock(t.Context())
+		hold, err := kind.Mutex(t, c, "x").Lock(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

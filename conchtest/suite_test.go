@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/mutextest"
 )
 
@@ -26,4 +27,15 @@ func TestSuiteThroughClients(t *testing.T) {
 		}
 		return list
 	})
+}
+
+func TestKindsThroughPeers(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	mutextest.KindSuite(t, func(c *conchtest.Cluster, peer string) mutextest.Source { return c.Peer(peer) })
+}
+
+func TestKindsThroughClients(t *testing.T) {
+	t.Parallel()
+	mutextest.KindSuite(t, func(c *conchtest.Cluster, peer string) mutextest.Source { return c.Client(peer) })
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/metrics"
 )
@@ -47,10 +48,10 @@ func wantSeries(t *testing.T, m *metrics.Metrics, want ...string) {
 }
 
 // observed starts three peers, and returns the metrics of a.
-func observed(t *testing.T, o metrics.Options) (*conchtest.Cluster, *metrics.Metrics) {
+func observed(t *testing.T, kind holdkind.Kind, o metrics.Options) (*conchtest.Cluster, *metrics.Metrics) {
 	t.Helper()
 	m := metrics.New(o)
-	return conchtest.New(t, 3, func(cfg *conch.Config) {
+	return kind.Cluster(t, 3, func(cfg *conch.Config) {
 		if cfg.Name == "a" {
 			cfg.Observer = m
 		}
@@ -58,10 +59,10 @@ func observed(t *testing.T, o metrics.Options) (*conchtest.Cluster, *metrics.Met
 }
 
 // runJob runs a job that is due every period, takes 8 s, and then returns an error or nil.
-func runJob(t *testing.T, at *conch.Peer, name string, period time.Duration, result error) {
+func runJob(t *testing.T, kind holdkind.Kind, at *conch.Peer, name string, period time.Duration, result error) {
 	t.Helper()
 	work := func(context.Context, conch.Token) error { <-time.After(8 * time.Second); return result }
-	if err := at.Mutex(name).Do(t.Context(), work, conch.Every(period, 0)); !errors.Is(err, result) {
+	if err := kind.Mutex(t, at, name).Do(t.Context(), work, conch.Every(period, 0)); !errors.Is(err, result) {
 		t.Fatal(err)
 	}
 }
@@ -69,15 +70,16 @@ func runJob(t *testing.T, at *conch.Peer, name string, period time.Duration, res
 // A voter reports a job that runs elsewhere. It is overdue only when a whole period has gone
 // without a success, and nothing is claimed without a majority.
 func TestJobMetrics(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, m := observed(t, metrics.Options{})
-		runJob(t, c.Peer("b"), "report", time.Minute, nil)
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c, m := observed(t, kind, metrics.Options{})
+		<-time.After(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)))
+		runJob(t, kind, c.Peer("b"), "report", time.Minute, nil)
 		<-time.After(100 * time.Second)
 		wantSeries(t, m, `conch_job_last_success_duration_seconds{lock="report"} 8`, `conch_job_overdue{lock="other"} 0`, `conch_job_overdue{lock="report"} 0`, "conch_jobs_known 1")
 		<-time.After(20 * time.Second)
 		wantSeries(t, m, `conch_job_overdue{lock="other"} 0`, `conch_job_overdue{lock="report"} 1`)
 		missed := time.Now().Truncate(time.Minute).Add(-time.Minute)
-		runJob(t, c.Peer("b"), "report", time.Minute, nil)
+		runJob(t, kind, c.Peer("b"), "report", time.Minute, nil)
 		<-time.After(10 * time.Second)
 		wantSeries(t, m,
 			`conch_job_last_missed_timestamp_seconds{lock="other"} 0`, fmt.Sprint(`conch_job_last_missed_timestamp_seconds{lock="report"} `, float64(missed.Unix())),
@@ -95,13 +97,13 @@ func TestJobMetrics(t *testing.T) {
 
 // However many jobs there are, few have a label: those in trouble first. The rest is counted.
 func TestJobLabelsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, m := observed(t, metrics.Options{Locks: 2})
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c, m := observed(t, kind, metrics.Options{Locks: 2})
 		for i := range 5 {
-			runJob(t, c.Peer("b"), fmt.Sprint("healthy-", i), time.Hour, nil)
+			runJob(t, kind, c.Peer("b"), fmt.Sprint("healthy-", i), time.Hour, nil)
 		}
 		for _, name := range []string{"other", "x", "y", "z"} {
-			runJob(t, c.Peer("c"), name, time.Hour, errors.New("no paper"))
+			runJob(t, kind, c.Peer("c"), name, time.Hour, errors.New("no paper"))
 		}
 		wantSeries(t, m, `conch_job_failing{lock="other"} 2`, `conch_job_failing{lock="x"} 1`, `conch_job_failing{lock="y"} 1`)
 	})
@@ -109,22 +111,22 @@ func TestJobLabelsAreBounded(t *testing.T) {
 
 // A view of all locks lists only the first 1,000. Jobs beyond those are reported all the same.
 func TestJobMetricsWithManyLocksInUse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c, m := observed(t, metrics.Options{})
-		lock := func(name string, options ...conch.Option) *conch.Hold {
-			hold, err := c.Peer("b").Mutex(name).Lock(t.Context(), options...)
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c, m := observed(t, kind, metrics.Options{})
+		lock := func(m *conch.Mutex, options ...conch.Option) *conch.Hold {
+			hold, err := m.Lock(t.Context(), options...)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return hold
 		}
-		lock("running", conch.Once("1"))
-		if err := lock("without-result", conch.Once("1")).Unlock(); err != nil {
+		lock(kind.Mutex(t, c.Peer("b"), "running"), conch.Once("1"))
+		if err := lock(kind.Mutex(t, c.Peer("b"), "without-result"), conch.Once("1")).Unlock(); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(2 * time.Second)
 		for i := range 1001 {
-			lock(fmt.Sprint("account-", i))
+			lock(c.Peer("b").Mutex(fmt.Sprint("account-", i)))
 		}
 		wantSeries(t, m, `conch_job_failing{lock="other"} 0`, `conch_job_failing{lock="running"} 0`, `conch_job_failing{lock="without-result"} 1`, "conch_jobs_known 1")
 	})
@@ -173,9 +175,9 @@ func TestMetricsOfAFailedAndPausedJob(t *testing.T) {
 }
 
 func TestKeyWithoutAttemptsKeepsItsAlert(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
 		m := metrics.New(metrics.Options{})
-		job := conchtest.New(t, 1, func(cfg *conch.Config) { cfg.Observer = m }).Peer("a").Mutex("export")
+		job := kind.Mutex(t, kind.Cluster(t, 1, func(cfg *conch.Config) { cfg.Observer = m }).Peer("a"), "export")
 		for key, result := range []error{exitCode(2), nil} {
 			err := job.Do(t.Context(), func(context.Context, conch.Token) error { return result }, conch.Once(fmt.Sprint(key)), conch.WithAttempts(1))
 			if !errors.Is(err, result) {

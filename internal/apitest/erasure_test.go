@@ -3,21 +3,25 @@ package apitest
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // What is removed takes no room in the end, also after a restart. If a voter was absent, that takes
 // another removal.
 func TestRemovalFreesAllRoom(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := threeVoters(t)
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		if kind != holdkind.Plain {
+			longtest.Skip(t)
+		}
+		c := kind.Cluster(t, 4)
 		d := c.Peer("d")
 		for i := range 20 {
-			runs(t, c.Client("a"), fmt.Sprint("job ", i), "1")
+			kindCluster{c, t, kind}.runs(c.Client("a"), fmt.Sprint("job ", i), "1")
 			if _, err := d.Forget(t.Context(), fmt.Sprint("job ", i), 0, "", operator); err != nil {
 				t.Fatal(err)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 )
 
 // A peer and a client refuse in the same way what the algorithm cannot do.
@@ -42,10 +43,10 @@ func TestUnsupportedErrors(t *testing.T) {
 
 func TestNoteNamesVoters(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := conchtest.New(t, 3)
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c := kind.Cluster(t, 3)
 		for _, locks := range []conch.Locks{c.Peer("a"), c.Client("a")} {
-			hold, err := locks.Mutex(fmt.Sprintf("%T", locks)).Lock(t.Context())
+			hold, err := kind.Mutex(t, locks, fmt.Sprintf("%T", locks)).Lock(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -65,10 +66,10 @@ func TestNoteNamesVoters(t *testing.T) {
 // A function that returns the cause of its context does not make Do report the loss twice.
 func TestDoReportsALossOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := conchtest.New(t, 3)
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c := kind.Cluster(t, 3)
 		for _, locks := range []conch.Locks{c.Peer("a"), c.Client("a")} {
-			err := locks.Mutex("x").Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
+			err := kind.Mutex(t, locks, "x").Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
 				c.Cut("a")
 				<-ctx.Done()
 				return fmt.Errorf("row 4: %w", context.Cause(ctx))

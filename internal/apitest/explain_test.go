@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strings"
+	"regexp"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/view"
 )
 
@@ -23,38 +24,66 @@ func TestWaitIsExplained(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for kind, at := range map[string]func(*conchtest.Cluster, string) conch.Locks{
+	for name, at := range map[string]func(*conchtest.Cluster, string) conch.Locks{
 		"peer":   func(c *conchtest.Cluster, name string) conch.Locks { return c.Peer(name) },
 		"client": func(c *conchtest.Cluster, name string) conch.Locks { return c.Client(name) },
 	} {
-		t.Run(kind, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := conchtest.New(t, 3)
-				hold, err := at(c, "b").Mutex("x").Lock(t.Context())
+		t.Run(name, func(t *testing.T) {
+			holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+				c := kind.Cluster(t, 3)
+				hold, err := kind.Mutex(t, at(c, "b"), "x").Lock(t.Context())
 				if err != nil {
 					t.Fatal(err)
 				}
 				defer hold.Unlock()
-				waiter := at(c, "a")
+				waiter := kind.Mutex(t, at(c, "a"), "x")
 				explained := func(wait time.Duration) string {
 					var seen atomic.Pointer[view.Lock]
 					ctx, cancel := context.WithTimeout(t.Context(), wait)
 					defer cancel()
-					if _, err := waiter.Mutex("x").Lock(ctx, conch.WithProgress(func(_ int, l view.Lock) { seen.Store(&l) })); err == nil || seen.Load() == nil {
+					if _, err := waiter.Lock(ctx, conch.WithProgress(func(_ int, l view.Lock) { seen.Store(&l) })); err == nil || seen.Load() == nil {
 						t.Fatalf("Lock returned %v, and reported %v", err, seen.Load())
 					}
 					return seen.Load().Explain(time.Now())
 				}
-				got := explained(3 * time.Second)
-				if !strings.HasPrefix(got, "held by ") || !strings.Contains(got, fmt.Sprintf("@%s (process %d, ", host, os.Getpid())) || !strings.HasSuffix(got, ") at peer b for 3s") {
+				who := fmt.Sprintf(`[^;]*@%s \(process %d, [^;]*\)`, regexp.QuoteMeta(host), os.Getpid())
+				held, reserved, blocked := "held by "+who+" at peer b for 3s", "reserved for another .m by "+who, "no majority: b and c are down"
+				want := map[holdkind.Kind]struct{ behind, cutOff string }{
+					holdkind.Plain: {held, blocked},
+					holdkind.Lease: {reserved, reserved + "; " + blocked},
+					holdkind.Step:  {held + "; " + reserved, reserved + "; " + blocked},
+				}[kind]
+				if got := explained(3 * time.Second); !regexp.MustCompile("^" + want.behind + "$").MatchString(got) {
 					t.Errorf("behind a holder: %s", got)
 				}
 				c.Cut("a")
-				if got := explained(time.Minute); got != "no majority: b and c are down" {
+				if got := explained(time.Minute); !regexp.MustCompile("^" + want.cutOff + "$").MatchString(got) {
 					t.Errorf("cut off: %s", got)
 				}
 				c.Heal()
 			})
 		})
 	}
+}
+
+// WithRecordProgress is silent in the queue, and reports a wait for the job's record.
+func TestRecordProgress(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int32
+		wait := func(m *conch.Mutex) int32 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if _, err := m.Lock(ctx, conch.Once("k"), conch.WithRecordProgress(func(int, view.Lock) { calls.Add(1) })); err == nil {
+				t.Fatal("the job has not waited")
+			}
+			return calls.Swap(0)
+		}
+		taken, k := conchtest.New(t, 1).Peer("a").Mutex("x"), newKeeper()
+		holdOf(t, taken)
+		k.stalls = true
+		if queued, stalled := wait(taken.With(conch.WithProgress(func(int, view.Lock) {}))), wait(k.mutex()); queued != 0 || stalled != 1 {
+			t.Errorf("%d calls in the queue, and %d while the voters stall", queued, stalled)
+		}
+	})
 }

@@ -6,20 +6,20 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/view"
 )
 
 // A job's machine dies, and then a second voter. The run is never shown as running again.
 func TestHistoryOfAJobThatDies(t *testing.T) {
-	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
-		runs(t, k, "job2", "of another job")
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
+		c.runs(k, "job2", "of another job")
 		if h, err := k.History(t.Context(), "job"); err != nil || h.Job != nil || len(h.Runs) != 0 {
 			t.Fatalf("before the first run: %+v, %v", h, err)
 		}
-		runs(t, k, "job", "1")
+		c.runs(k, "job", "1")
 		<-time.After(time.Second)
-		holdOf(t, c.Peer("c").Mutex("job"), conch.Once("2"), conch.WithLabel("root@web3 (process 7, report)"))
+		holdOf(t, c.mutex(c.Peer("c"), "job"), conch.Once("2"), conch.WithLabel("root@web3 (process 7, report)"))
 		want := func(after time.Duration, state view.JobState, result view.Result, text string) {
 			t.Helper()
 			<-time.After(after)
@@ -37,8 +37,13 @@ func TestHistoryOfAJobThatDies(t *testing.T) {
 		}
 		want(time.Minute, view.JobRunning, view.RunRunning, "")
 		c.Crash("c")
+		if c.kind == holdkind.Lease { // Only missing renewals show that its holder is dead.
+			want(time.Second, view.JobRunning, view.RunRunning, "")
+			<-time.After(25 * time.Second)
+		}
 		want(time.Second, view.JobUnknown, view.RunUnknown, "Cannot tell")
-		want(time.Minute, view.JobFailed, view.RunFailed, "in a run that began at ")
+		c.release("job") // Until then, the silent peer may still run a step.
+		want(time.Minute+c.kind.Outlives(), view.JobFailed, view.RunFailed, "in a run that began at ")
 		c.Crash("b")
 		want(time.Minute, view.JobUnknown, view.RunUnknown, "Cannot tell")
 	})

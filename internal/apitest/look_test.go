@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/mutextest"
 	"github.com/conchlock/conch/view"
 )
@@ -95,31 +96,34 @@ func TestLook(t *testing.T) {
 // A lock is one, however its name is typed, for who locks it and for who looks.
 func TestNamesThatLookAlike(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		peers := cluster(t, 2, "")
-		hold, err := peers[0].Mutex("z\u00fcrich").Lock(t.Context())
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		peers := kind.Cluster(t, 2).Peers()
+		hold, err := kind.Mutex(t, peers[0], "z\u00fcrich").Lock(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, typed := range []string{"z\u00fcrich", "zu\u0308rich", "z\u00fcrich ", "\tz\u00fcrich\n"} {
-			if h, err := peers[1].Mutex(typed).TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
+			if h, err := kind.Mutex(t, peers[1], typed).TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {
 				t.Errorf("%+q is locked beside the first: %v, %v", typed, h, err)
 			}
 			until(t, peers[1], typed, "its holder", func(l view.Lock) bool { return l.Holder != nil })
 			if v, err := peers[1].Look(t.Context(), typed); err != nil || v.Lock(typed).Holder == nil {
 				t.Errorf("%+q is not seen: %+v, %v", typed, v, err)
 			}
-			if _, err := peers[1].AskHolder(t.Context(), typed, conch.Request{By: "me"}); err != nil {
+			if _, err := peers[1].AskHolder(t.Context(), typed, conch.Request{By: "me"}); !errors.Is(err, kind.AskError()) {
 				t.Errorf("%+q is not asked: %v", typed, err)
 			}
 		}
 		if _, err := peers[1].EndHold(t.Context(), "zu\u0308rich", hold.Token(), conch.Request{By: "me", Reason: "a test"}); err != nil {
 			t.Error(err)
 		}
+		if kind == holdkind.Lease { // It learns of force at its next renewal.
+			<-hold.Context().Done()
+		}
 		if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
 			t.Error(err)
 		}
-		other, err := peers[1].Mutex("Z\u00fcrich").Lock(t.Context())
+		other, err := kind.Mutex(t, peers[1], "Z\u00fcrich").Lock(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,20 +134,20 @@ func TestNamesThatLookAlike(t *testing.T) {
 // Who waits is told its place, and of changes as they come; never after Lock.
 func TestProgress(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		peers := cluster(t, 2, "")
-		hold, err := peers[0].Mutex("x").Lock(t.Context())
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		peers := kind.Cluster(t, 2).Peers()
+		hold, err := kind.Mutex(t, peers[0], "x").Lock(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, peers[0], "x") // it asks when the holder has left: after the other peer's
+		other := waitFor(t, peers[0], "x", kind.Options()...) // it asks when the holder has left: after the other peer's
 		until(t, peers[1], "x", "it waits", func(l view.Lock) bool { return len(l.Waiters) == 1 })
 		places := make(chan int, 1000)
 		returned := false
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			h, err := peers[1].Mutex("x").Lock(t.Context(), conch.WithProgress(func(place int, l view.Lock) {
+			h, err := kind.Mutex(t, peers[1], "x").Lock(t.Context(), conch.WithProgress(func(place int, l view.Lock) {
 				if returned {
 					t.Error("told after Lock has returned")
 				}
@@ -158,10 +162,15 @@ func TestProgress(t *testing.T) {
 			}
 			unlock(t, h)
 		}()
-		for place := 0; place != 1; { // not in the view at once
+		want := 1
+		if kind == holdkind.Lease { // The other waiter has not had to wait for its peer, and is first in the line.
+			want = 2
+		}
+		for place := 0; place != want; { // not in the view at once
 			place = <-places
 		}
 		unlock(t, hold)
+		unlock(t, <-other)
 		<-done
 	})
 }

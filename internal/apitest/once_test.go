@@ -12,6 +12,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 )
 
 func TestPeriod(t *testing.T) {
@@ -56,8 +57,8 @@ func TestPeriod(t *testing.T) {
 // wait until the next period has begun.
 func TestEvery(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		m := newKeeper().mutex()
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		m := kind.Mutex(t, kind.Cluster(t, 1).Peer("a"), "x")
 		for range 3 {
 			var ran, done atomic.Int32
 			var wg sync.WaitGroup
@@ -65,9 +66,9 @@ func TestEvery(t *testing.T) {
 				wg.Go(func() {
 					err := m.Do(t.Context(), func(context.Context, conch.Token) error {
 						ran.Add(1)
-						time.Sleep(90 * time.Minute)
+						time.Sleep(90 * time.Second)
 						return nil
-					}, conch.Every(time.Hour, 0))
+					}, conch.Every(time.Minute, 0))
 					if errors.Is(err, conch.ErrDone) {
 						done.Add(1)
 					} else if err != nil {

@@ -23,18 +23,18 @@ func wantPruned(t *testing.T, k editor, what conch.Pruning, want view.Pruned) {
 }
 
 func TestPruneNotes(t *testing.T) {
-	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
 		for _, lock := range []string{"bill", "bill-1", "bill-2", "bill-held"} {
 			setNote(t, k, lock, "note")
 		}
-		runs(t, k, "bill-1", "key")
-		holdOf(t, c.Peer("b").Mutex("bill-held"))
+		c.runs(k, "bill-1", "key")
+		holdOf(t, c.mutex(c.Peer("b"), "bill-held"))
 		wantPruned(t, k, conch.Pruning{Prefix: "bill-", Notes: true, DryRun: true}, view.Pruned{Removed: 3})
 		wantPruned(t, k, conch.Pruning{Prefix: "bill-", Notes: true}, view.Pruned{Removed: 2, Busy: 1})
 		for lock, want := range map[string]string{"bill": "note", "bill-1": "", "bill-2": "", "bill-held": "note"} {
 			wantNote(t, k, lock, want)
 		}
-		if runs(t, k, "bill-1", "key") {
+		if c.runs(k, "bill-1", "key") {
 			t.Error("the job has lost its record with its note")
 		}
 		c.Crash("b")
@@ -46,9 +46,9 @@ func TestPruneNotes(t *testing.T) {
 }
 
 func TestPruneJobs(t *testing.T) {
-	withEditors(t, func(t *testing.T, _ *conchtest.Cluster, k editor) {
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
 		for _, lock := range []string{"other", "x-old", "x-paused", "x-failed"} {
-			runs(t, k, lock, "key")
+			c.runs(k, lock, "key")
 		}
 		setNote(t, k, "x-old", "note")
 		for lock, length := range map[string]time.Duration{"x-paused": 0, "x-once-paused": time.Second} {
@@ -57,12 +57,13 @@ func TestPruneJobs(t *testing.T) {
 			}
 		}
 		<-time.After(time.Minute)
-		runs(t, k, "x-new", "key")
-		if err := k.Mutex("x-failed").Do(t.Context(), fail, conch.Once("next")); err == nil {
+		c.runs(k, "x-new", "key")
+		if err := c.mutex(k, "x-failed").Do(t.Context(), fail, conch.Once("next")); err == nil {
 			t.Fatal("the job has not failed")
 		}
+		c.release("x-failed")
 		wantPruned(t, k, conch.Pruning{Prefix: "x-", Jobs: true, OlderThan: 30 * time.Second}, view.Pruned{Removed: 2})
-		if list, _ := jobsOf(t, k, ""); len(list.Jobs) != 4 || !runs(t, k, "x-old", "key") {
+		if list, _ := jobsOf(t, k, ""); len(list.Jobs) != 4 || !c.runs(k, "x-old", "key") {
 			t.Errorf("all jobs but x-old should stay: %+v", list.Jobs)
 		}
 		wantNote(t, k, "x-old", "note")
@@ -72,12 +73,13 @@ func TestPruneJobs(t *testing.T) {
 
 // Counts of attempts have no dates. If they were pruned, a key that has just used up its attempts would run again.
 func TestPruneKeepsCountsOfUnknownAge(t *testing.T) {
-	withEditors(t, func(t *testing.T, _ *conchtest.Cluster, k editor) {
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
 		for _, key := range []string{"first", "second"} {
-			if err := k.Mutex("x").Do(t.Context(), fail, conch.Once(key), conch.WithAttempts(1)); err == nil {
+			if err := c.mutex(k, "x").Do(t.Context(), fail, conch.Once(key), conch.WithAttempts(1)); err == nil {
 				t.Fatal("the job has not failed")
 			}
 		}
+		c.release("x")
 		if _, err := k.Forget(t.Context(), "x", 0, "second", operator); err != nil {
 			t.Fatal(err)
 		}
@@ -88,14 +90,15 @@ func TestPruneKeepsCountsOfUnknownAge(t *testing.T) {
 
 // A job that runs while Prune waits for its lock is no longer old.
 func TestPruneJudgesAgain(t *testing.T) {
-	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
-		runs(t, k, "x", "old")
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
+		c.runs(k, "x", "old")
 		<-time.After(time.Minute)
-		hold, done := holdOf(t, c.Peer("b").Mutex("x")), make(chan struct{})
+		hold, done := holdOf(t, c.mutex(c.Peer("b"), "x")), make(chan struct{})
 		go func() { // This job waits ahead of Prune, and has no record yet.
-			if err := c.Peer("c").Mutex("x").Do(t.Context(), succeed, conch.Once("new")); err != nil {
+			if err := c.mutex(c.Peer("c"), "x").Do(t.Context(), succeed, conch.Once("new")); err != nil {
 				t.Error(err)
 			}
+			c.release("x")
 		}()
 		<-time.After(time.Second)
 		go func() {
@@ -106,7 +109,7 @@ func TestPruneJudgesAgain(t *testing.T) {
 		if err := hold.Unlock(); err != nil {
 			t.Error(err)
 		}
-		if <-done; runs(t, k, "x", "new") {
+		if <-done; c.runs(k, "x", "new") {
 			t.Error("the job has run twice")
 		}
 	})

@@ -42,14 +42,18 @@ func threeVoters(t *testing.T) *conchtest.Cluster {
 	return conchtest.New(t, 4, func(cfg *conch.Config) { cfg.Voters = []string{"a", "b", "c"} })
 }
 
-// withEditors runs a test in virtual time with a voter, with a peer without a vote, and with a client.
-func withEditors(t *testing.T, test func(t *testing.T, c *conchtest.Cluster, k editor)) {
-	t.Parallel()
-	for name, open := range map[string]func(*conchtest.Cluster) editor{
+func editors() map[string]func(*conchtest.Cluster) editor {
+	return map[string]func(*conchtest.Cluster) editor{
 		"voter":  func(c *conchtest.Cluster) editor { return c.Peer("a") },
 		"guest":  func(c *conchtest.Cluster) editor { return c.Peer("d") },
 		"client": func(c *conchtest.Cluster) editor { return c.Client("a") },
-	} {
+	}
+}
+
+// withEditors runs a test in virtual time with a voter, with a peer without a vote, and with a client.
+func withEditors(t *testing.T, test func(t *testing.T, c *conchtest.Cluster, k editor)) {
+	t.Parallel()
+	for name, open := range editors() {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := threeVoters(t)
@@ -106,16 +110,16 @@ func jobsOf(t *testing.T, k editor, prefix string) (list view.Jobs, names string
 }
 
 func TestJobsAreListed(t *testing.T) {
-	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
 		for _, lock := range []string{"bill", "bill b", "bills", "audit"} {
-			runs(t, c.Peer("b"), lock, "1")
+			c.runs(c.Peer("b"), lock, "1")
 		}
 		setNote(t, k, "bill a", "no job")
 		synctest.Wait() // A majority without a may have confirmed the records.
 		c.Cut("a")
 		c.Settle()
-		runs(t, c.Peer("b"), "audit", "2")
-		runs(t, c.Peer("b"), "zone", "1")
+		c.runs(c.Peer("b"), "audit", "2")
+		c.runs(c.Peer("b"), "zone", "1")
 		c.Stop("b") // So a never hears of these.
 		c.Heal()
 		c.Settle()
@@ -145,14 +149,15 @@ func TestJobsAreListed(t *testing.T) {
 
 // A run without a result goes on as long as its hold does, and has failed after that.
 func TestJobsRunning(t *testing.T) {
-	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
-		holdOf(t, c.Peer("b").Mutex("x"), conch.Once("1"))
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
+		holdOf(t, c.mutex(c.Peer("b"), "x"), conch.Once("1"))
 		time.Sleep(time.Minute)
 		if list, _ := jobsOf(t, k, ""); len(list.Jobs) != 1 || list.Jobs[0].Running == nil || list.Jobs[0].Failing {
 			t.Fatalf("while it runs: %+v", list.Jobs)
 		}
 		c.Crash("b")
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute + c.kind.Outlives())
+		c.release("x") // Until then, the silent peer may still run a step.
 		if list, _ := jobsOf(t, k, ""); list.Jobs[0].Running != nil || !list.Jobs[0].Failing {
 			t.Errorf("after the crash: %+v", list.Jobs)
 		}
@@ -160,7 +165,7 @@ func TestJobsRunning(t *testing.T) {
 }
 
 func TestForget(t *testing.T) {
-	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
 		b := c.Peer("b")
 		forget := func(key string, want bool) {
 			t.Helper()
@@ -168,12 +173,12 @@ func TestForget(t *testing.T) {
 				t.Errorf("forget %q: %t, %v", key, found, err)
 			}
 		}
-		runs(t, b, "x", "1")
-		runs(t, b, "x", "2")
+		c.runs(b, "x", "1")
+		c.runs(b, "x", "2")
 		setNote(t, k, "x", "stays")
 		forget("1", true)
 		forget("3", false)
-		if !runs(t, b, "x", "1") || runs(t, b, "x", "2") {
+		if !c.runs(b, "x", "1") || c.runs(b, "x", "2") {
 			t.Error("only the forgotten key must run again")
 		}
 		forget("", true)
@@ -189,8 +194,8 @@ func TestForget(t *testing.T) {
 
 // A note changes only within the hold whose token is given, or once the lock is free.
 func TestNoteWithinAHold(t *testing.T) {
-	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
-		h := holdOf(t, c.Client("b").Mutex("x"))
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
+		h := holdOf(t, c.mutex(c.Client("b"), "x"))
 		time.Sleep(time.Second) // It has a ticket by now.
 		if err := k.SetNote(t.Context(), "x", h.Token(), []byte("inside"), operator); err != nil {
 			t.Fatal(err)
@@ -212,6 +217,7 @@ func TestNoteWithinAHold(t *testing.T) {
 			t.Errorf("after the hold: %v", err)
 		}
 
+		c.release("x")
 		reader, err := c.Peer("c").RWMutex("x").RLock(t.Context())
 		if err != nil {
 			t.Fatal(err)

@@ -35,21 +35,21 @@ func saved(t *testing.T) string {
 }
 
 func TestRestoreReplacesNothing(t *testing.T) {
-	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
 		file := saved(t)
 		setNote(t, k, "cursor", "new")
-		runs(t, k, "job", "3")
+		c.runs(k, "job", "3")
 		r, err := k.Restore(t.Context(), strings.NewReader(file), operator)
 		if err != nil || r.Changed != 2 || r.Unchanged != 1 || !slices.Equal(r.Kept, []string{"cursor"}) {
 			t.Errorf("got %+v, %v", r, err)
 		}
 		wantNote(t, k, "cursor", "new")
 		wantNote(t, k, "address", "old")
-		if list, _ := jobsOf(t, k, ""); list.Jobs[0].Success.Key != "3" || runs(t, k, "job", "1") || runs(t, k, "job", "3") {
+		if list, _ := jobsOf(t, k, ""); list.Jobs[0].Success.Key != "3" || c.runs(k, "job", "1") || c.runs(k, "job", "3") {
 			t.Errorf("a run is lost, or out of order: %+v", list.Jobs)
 		}
 
-		holdOf(t, c.Peer("b").Mutex("address")) // It lacks nothing now, so it may be in use.
+		holdOf(t, c.mutex(c.Peer("b"), "address")) // It lacks nothing now, so it may be in use.
 		if r, err := k.Restore(t.Context(), strings.NewReader(file), operator); err != nil || r.Changed != 0 {
 			t.Errorf("again: %+v, %v", r, err)
 		}
@@ -57,9 +57,9 @@ func TestRestoreReplacesNothing(t *testing.T) {
 }
 
 func TestRestoreOfALockInUse(t *testing.T) {
-	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
+	withKinds(t, func(t *testing.T, c kindCluster, k editor) {
 		file := saved(t)
-		holdOf(t, c.Peer("b").Mutex("address"))
+		holdOf(t, c.mutex(c.Peer("b"), "address"))
 		r, err := k.Restore(t.Context(), strings.NewReader(file), operator)
 		if !errors.Is(err, conch.ErrNotAcquired) || r.Changed != 2 || !slices.Equal(r.Busy, []string{"address"}) {
 			t.Errorf("got %+v, %v", r, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 )
 
 func succeed(context.Context, conch.Token) error { return nil }
@@ -76,16 +77,16 @@ func TestRecordCannotBeKept(t *testing.T) {
 // A run whose peer has crashed is repeated with a warning, at a peer and through a client.
 func TestRunWithoutResult(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := conchtest.New(t, 3)
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c := kind.Cluster(t, 3)
 		var warnings []string
 		options := []conch.Option{conch.Each(conch.Week, "Europe/Berlin", 0), conch.WithWarnings(func(w string) { warnings = append(warnings, w) })}
-		first, err := c.Peer("a").Mutex("x").Lock(t.Context(), options...)
+		first, err := kind.Mutex(t, c.Peer("a"), "x").Lock(t.Context(), options[0])
 		if err != nil || first.Key() != "1999-12-27T00:00/week/Europe/Berlin" || first.Unfinished() {
 			t.Fatal(first, err)
 		}
 		c.Crash("a")
-		err = c.Client("b").Mutex("x").DoHold(t.Context(), func(_ context.Context, h *conch.Hold) error {
+		err = kind.Mutex(t, c.Client("b"), "x").DoHold(t.Context(), func(_ context.Context, h *conch.Hold) error {
 			if !h.Unfinished() {
 				t.Error("the second run does not know of the first")
 			}
@@ -94,7 +95,7 @@ func TestRunWithoutResult(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = c.Peer("c").Mutex("x").With(conch.WithProgram("vacuum")).Do(t.Context(), succeed, options...)
+		err = kind.Mutex(t, c.Peer("c"), "x").With(conch.WithProgram("vacuum")).Do(t.Context(), succeed, options...)
 		if !errors.Is(err, conch.ErrDone) || len(warnings) != 2 || !strings.Contains(warnings[0], "left no result") || !strings.Contains(warnings[1], "another program") {
 			t.Errorf("%v, with the warnings %q", err, warnings)
 		}

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/virtual"
 )
 
 // A peer and a client share the runs of a schedule, and both see what was missed.
 func TestSchedule(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := conchtest.New(t, 1, func(cfg *conch.Config) { cfg.TTL = time.Hour })
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c := kind.Cluster(t, 1, func(cfg *conch.Config) { cfg.TTL = time.Minute })
 		peer, remote := c.Peer("a"), c.Client("a")
 		const expression, zone = "*/2 * * * *", "Asia/Kathmandu"
 		options := []conch.Option{conch.Schedule(expression, zone), conch.WithGrace(time.Minute)}
@@ -34,7 +34,7 @@ func TestSchedule(t *testing.T) {
 				}
 				continue
 			}
-			first, second := remote.Mutex("x").Do(t.Context(), succeed, options...), peer.Mutex("x").Do(t.Context(), succeed, options...)
+			first, second := kind.Mutex(t, remote, "x").Do(t.Context(), succeed, options...), kind.Mutex(t, peer, "x").Do(t.Context(), succeed, options...)
 			if first != nil || !errors.Is(second, conch.ErrDone) {
 				t.Fatalf("start %d: %v, and then %v", i, first, second)
 			}
@@ -46,10 +46,10 @@ func TestSchedule(t *testing.T) {
 		if j := list.Jobs[0]; j.Overdue || j.Missed != 1 || !j.LastMissed.Equal(starts[1]) || !j.Next.Equal(starts[2].Add(2*time.Minute)) || !j.Cron || j.Grace != time.Minute {
 			t.Errorf("after a later success: %+v", j)
 		}
-		if err := peer.Mutex("x").With(options...).Do(t.Context(), succeed, conch.WithStart(starts[1])); err != nil {
+		if err := kind.Mutex(t, peer, "x").With(options...).Do(t.Context(), succeed, conch.WithStart(starts[1])); err != nil {
 			t.Errorf("the missed run cannot be made up: %v", err)
 		}
-		err = peer.Mutex("x").Do(t.Context(), succeed, options[0], conch.WithGrace(time.Hour))
+		err = kind.Mutex(t, peer, "x").Do(t.Context(), succeed, options[0], conch.WithGrace(time.Hour))
 		if list, _ = peer.Jobs(t.Context(), ""); !errors.Is(err, conch.ErrDone) || list.Jobs[0].Missed != 0 || list.Jobs[0].Grace != time.Hour || list.Jobs[0].Failing {
 			t.Errorf("a new grace period for a run that is done: %v, %+v", err, list.Jobs)
 		}
@@ -59,7 +59,7 @@ func TestSchedule(t *testing.T) {
 			"out of range":         {options[0], conch.WithGrace(-1)},
 			"only to a job with S": {conch.Every(time.Hour, 0), options[1]},
 		} {
-			if _, err := peer.Mutex("x").Lock(t.Context(), bad...); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := kind.Mutex(t, peer, "x").Lock(t.Context(), bad...); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%v, want %q", err, want)
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/view"
 )
 
@@ -16,12 +16,13 @@ import (
 // The majority on the other side does know.
 func TestUnknownHolderIsNotNobody(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c, ctx := conchtest.New(t, 3), t.Context()
-		hold, err := c.Peer("b").Mutex("billing").Lock(ctx)
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c, ctx := kind.Cluster(t, 3), t.Context()
+		hold, err := kind.Mutex(t, c.Peer("b"), "billing").Lock(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}
+		synctest.Wait()
 		c.Cut("a")
 		time.Sleep(time.Minute)
 		for name, a := range map[string]interface {
@@ -34,8 +35,14 @@ func TestUnknownHolderIsNotNobody(t *testing.T) {
 			if v, err := a.Look(ctx, ""); err != nil || v.Incomplete != "no answer from b, c" {
 				t.Errorf("%s sees %+v, %v", name, v, err)
 			}
-			_, leader := a.Leader(ctx, "billing")
+			last, leader := a.Leader(ctx, "billing")
 			_, end := a.EndAnyHold(ctx, "billing", conch.Request{By: "me", Reason: "it hangs"})
+			if kind != holdkind.Plain { // The peer has stored the reservation, and knows that its time is not over.
+				if leader != nil || !last.IsReservation() || !errors.Is(end, conch.ErrSilent) {
+					t.Errorf("%s is told of the leader %+v, %v, and after force: %v", name, last, leader, end)
+				}
+				continue
+			}
 			for _, err := range []error{leader, end, a.SetNote(ctx, "billing", hold.Token(), nil, operator)} {
 				if !errors.Is(err, conch.ErrSilent) || errors.Is(err, conch.ErrNotHeld) {
 					t.Errorf("%s: got %v, want ErrSilent", name, err)

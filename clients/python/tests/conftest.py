@@ -9,6 +9,7 @@ import tempfile
 import uuid
 
 import pytest
+from kinds import Kind, Local
 from peers import ROOT, Cluster
 from proxy import Proxy
 
@@ -30,9 +31,9 @@ def binary(tmp_path_factory):
 
 
 @contextlib.contextmanager
-def running(binary, names, *flags):
+def running(binary, names, *flags, make=Cluster):
     with tempfile.TemporaryDirectory() as directory:  # The path of a socket must be short.
-        cluster = Cluster(binary, directory, names, flags)
+        cluster = make(binary, directory, names, flags)
         try:
             cluster.start(*names)
             yield cluster
@@ -41,10 +42,31 @@ def running(binary, names, *flags):
 
 
 @pytest.fixture(scope="session")
-def cluster(binary):
+def three(binary):
     """Three peers that all tests share. Their leases are so long that no lock is freed by one."""
     with running(binary, "abc", "--ttl", "60s") as cluster:
         yield cluster
+
+
+@pytest.fixture(scope="session")
+def local(binary):
+    with running(binary, "a", "--ttl", "60s", make=Local) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def kind(request, monkeypatch):
+    """The kind of hold. It is plain unless the test has the mark each_kind."""
+    name = getattr(request, "param", "plain")
+    kind = Kind(name, request.getfixturevalue("three" if name == "plain" else "local"))
+    if name != "plain":
+        kind.make_default(monkeypatch)
+    return kind
+
+
+@pytest.fixture
+def cluster(kind):
+    return kind.cluster
 
 
 @pytest.fixture

@@ -6,6 +6,7 @@ import sys
 import time
 
 import pytest
+from kinds import each_kind
 from peers import SOURCE, output
 from proxy import lose_answer
 
@@ -76,9 +77,11 @@ def daily_job():
     return {"schedule": f"0 {due.hour} * * *"}, due.replace(minute=0, second=0, microsecond=0)
 
 
-def test_a_paused_job_is_not_done(cluster, connect, other, name):
+@each_kind
+def test_a_paused_job_is_not_done(kind, cluster, connect, other, name):
     alice = connect(cluster.addr["a"], label="alice")
     succeed(other, name, once="old")
+    kind.release(name)
     assert alice.pause_job(name, datetime.timedelta(hours=2), reason="disk swap")
     job = listed(other, name)
     pause = job.pause
@@ -98,6 +101,7 @@ def test_a_paused_job_is_not_done(cluster, connect, other, name):
     assert succeed(other, name, once="new") == "new"
 
 
+@each_kind
 def test_code_that_knows_only_done_does_not_go_on_without_its_migration(cluster, one, name):
     assert cluster.run("jobs", "pause", name).returncode == 0
     with pytest.raises(conch.Paused):
@@ -107,11 +111,15 @@ def test_code_that_knows_only_done_does_not_go_on_without_its_migration(cluster,
             pass
 
 
-def test_a_pause_waits_for_the_lock_unless_it_has_the_token(one, other, name):
+@each_kind
+def test_a_pause_waits_for_the_lock_unless_it_has_the_token(kind, one, other, name):
     assert not one.pause_job(name, wait=0)  # No run is recorded under that name.
     with one.lock(name, once="k", rerun=True) as hold:
-        with pytest.raises(conch.NotAcquired):
-            other.resume_job(name, wait=0)
+        if kind.name == "plain":
+            with pytest.raises(conch.NotAcquired):
+                other.resume_job(name, wait=0)
+        else:  # A reservation may last for weeks, so a resume does not wait for it.
+            assert other.resume_job(name) and one.pause_job(name, token=hold.token)
         assert other.resume_job(name, token=hold.token)
         assert one.pause_job(name, token=hold.token)
     assert listed(one, name).pause.until is None
@@ -123,10 +131,13 @@ def test_bad_pauses(one, name, length):
         one.pause_job(name, length)
 
 
-def test_prune(one, name):
+@each_kind
+def test_prune(kind, one, name):
     succeed(one, f"{name}-job", once="k")
     with one.lock(f"{name}-note") as hold:
         hold.set_note(b"x")
+    kind.release(f"{name}-job")
+    kind.release(f"{name}-note")
     assert one.prune(name, notes=True, dry_run=True) == conch.Pruned(removed=1, busy=0)
     assert one.prune(name, released=True).removed == 0
     assert one.prune(name, notes=True).removed == 1
@@ -144,6 +155,7 @@ def test_the_calls_of_a_run_are_numbered(proxy, connect, name):
     assert [proxy.seen(method)[0].fields["sequence"] for method in ("Begin", "Fail")] == [1, 2]
 
 
+@each_kind
 def test_limited_attempts(cluster, one, other, name):
     fail(one, name, once="k", attempts=2)
     other.lock(name, once="k", attempts=2).release()
@@ -156,20 +168,24 @@ def test_limited_attempts(cluster, one, other, name):
     succeed(one, name, once="next", attempts=2)
 
 
+@each_kind
 def test_used_up_attempts_are_not_done(cluster, one, name):
     cluster.run("lock", name, "--once", "k", "--attempts", "1", "--", "false")
     assert not isinstance(skip(conch.Skipped, one, name, once="k"), conch.Done)
 
 
+@each_kind
 def test_a_repeated_call_uses_one_attempt(proxy, connect, name):
     proxy.once("Begin", lose_answer)
     assert succeed(connect(proxy.addr), name, once="k", attempts=1) == "k"
 
 
-def test_rerun(one, other, name):
+@each_kind
+def test_rerun(kind, one, other, name):
     with pytest.raises(conch.NoJob, match="there is no job to run again"):
         one.lock(name, rerun=True)
     key = fail(one, name, attempts=1, **daily_job()[0])
+    kind.release(name)
     one.pause_job(name)
     assert fail(other, name, rerun=True) == succeed(other, name, rerun=True) == key
     assert skip(conch.Done, one, name, rerun=True).key == key
@@ -195,7 +211,8 @@ def test_bad_limits_and_reruns(one, name, arguments):
         one.lock(name, **arguments)
 
 
-def test_asyncio(cluster, name, caplog):
+@each_kind
+def test_asyncio(kind, cluster, name, caplog):
     async def main():
         async with conch.AsyncConch(cluster.addr["a"]) as client:
             with pytest.raises(SystemExit):
@@ -204,6 +221,7 @@ def test_asyncio(cluster, name, caplog):
             assert "hold.complete()" in caplog.text
             with pytest.raises(conch.NoAttempts):
                 await client.lock(name, once="k")
+            kind.release(name)
             assert await client.pause_job(name, 3600, reason="why")
             with pytest.raises(conch.Paused, match="why"):
                 await client.lock(name, once="k")
@@ -216,6 +234,7 @@ def test_asyncio(cluster, name, caplog):
     asyncio.run(main())
 
 
+@each_kind
 def test_a_long_list_of_jobs(proxy, connect, name):
     def one_at_a_time(call):
         status, answer = call.forward()
@@ -249,6 +268,7 @@ def test_an_early_start(request, proxy, name, start_at, peer, early, days):
     assert succeed(client, name, **job) == f"{due - datetime.timedelta(days):%FT%R}Z/cron"
 
 
+@each_kind
 def test_a_start_that_its_schedule_does_not_name_gets_a_warning(one, name, caplog):
     job = daily_job()[0]
     succeed(one, name, label="web1", **job)
@@ -262,6 +282,7 @@ def test_a_start_that_its_schedule_does_not_name_gets_a_warning(one, name, caplo
     ("code", "completes", "warns"),
     [(0, False, True), (None, False, True), (0, True, False), (2, False, False)],
 )
+@each_kind
 def test_exit_with_zero(one, name, caplog, code, completes, warns):
     with pytest.raises(SystemExit), one.lock(name, once="k") as hold:
         if completes:
@@ -283,6 +304,7 @@ with conch.Conch(sys.argv[1]).lock(sys.argv[2], once="k"):
 
 
 @pytest.mark.parametrize("wait", [None, 0])
+@each_kind
 def test_a_job_fails_inside_a_rerun_of_its_lock(cluster, one, name, wait, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(SOURCE))
     code = f"import conch, sys; conch.Conch(sys.argv[1]).lock(sys.argv[2], once='k', wait={wait})"
@@ -293,6 +315,7 @@ def test_a_job_fails_inside_a_rerun_of_its_lock(cluster, one, name, wait, monkey
     assert "start the program directly" in rerun.stderr
 
 
+@each_kind
 def test_a_job_ignores_a_rerun_that_has_ended(one, name, monkeypatch):
     with one.lock(name) as rerun:
         monkeypatch.setenv("CONCH_RERUN", f"{rerun.token} {name}")

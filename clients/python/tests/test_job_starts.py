@@ -7,6 +7,7 @@ import os
 import sys
 
 import pytest
+from kinds import each_kind
 from peers import ROOT, SOURCE
 
 import conch
@@ -17,6 +18,7 @@ STARTS = json.loads((ROOT / "internal/jobs/memo/testdata/starts.json").read_text
 
 
 @pytest.mark.parametrize("case", STARTS, ids=[case["what"] for case in STARTS])
+@each_kind
 def test_warnings_about_starts(one, name, case, monkeypatch, caplog):
     second = datetime.timedelta(seconds=1)
     now = datetime.datetime.now(datetime.timezone(case["offset"] * second)) + case["ahead"] * second
@@ -39,6 +41,7 @@ def test_a_peer_that_knows_no_clock_fields(proxy, connect, name):
 
 
 @pytest.mark.parametrize("wait", [None, 0])
+@each_kind
 def test_a_program_cannot_take_the_lock_of_its_job(cluster, name, wait, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(SOURCE))
     code = f"import conch, sys; conch.Conch(sys.argv[1]).lock(sys.argv[2], wait={wait})"
@@ -49,6 +52,7 @@ def test_a_program_cannot_take_the_lock_of_its_job(cluster, name, wait, monkeypa
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows all ancestors")
+@each_kind
 def test_a_process_that_has_left_its_job_may_wait(one, other, name, monkeypatch):
     with one.lock(name, once="k") as job:
         monkeypatch.setenv("CONCH_HELD_BY_JOB", f"{os.getpid()} {job.token} {name}")
@@ -58,6 +62,7 @@ def test_a_process_that_has_left_its_job_may_wait(one, other, name, monkeypatch)
             other.lock(name, wait=0)
 
 
+@each_kind
 def test_a_job_of_another_cluster_does_not_count(one, other, name, monkeypatch):
     with one.lock(name) as hold:
         monkeypatch.setenv("CONCH_HELD_BY_JOB", f"{os.getppid()} {hold.token + 1} {name}")
@@ -65,6 +70,7 @@ def test_a_job_of_another_cluster_does_not_count(one, other, name, monkeypatch):
             other.lock(name, wait=0)
 
 
+@each_kind
 def test_a_block_cannot_take_the_lock_of_its_job(cluster, one, name, background):
     with one.lock(name, once="k"):
         with pytest.raises(conch.ConchError, match="the job around this call"):
@@ -82,14 +88,48 @@ def test_a_block_cannot_take_the_lock_of_its_job(cluster, one, name, background)
     asyncio.run(main())
 
 
+@each_kind
 def test_a_pause_stands_after_its_wait(one, other, name):
     with one.lock(name, once="k"), pytest.raises(conch.NotAcquired, match="the pause stands"):
         other.pause_job(name, wait=2)
     assert one.jobs(name).jobs[0].state == "paused"
 
 
+@each_kind
 def test_a_key_without_attempts_is_named(one, name):
     one.lock(name, once="a", attempts=1).release()
     with one.lock(name, once="b", attempts=1):
         (job,) = one.jobs(name).jobs
     assert job.alarming and job.exhausted_key == "a"
+
+
+@each_kind
+def test_a_suspended_block_does_not_count(cluster, one, name, background):
+    """Web frameworks run the two halves of such a generator in any thread of a pool."""
+
+    def dependency():
+        with one.lock(name):
+            yield
+
+    def finish():
+        cluster.await_waiters(name, 1)
+        with pytest.raises(conch.NotAcquired):
+            one.lock(name, wait=0.5)
+        next(first, None)
+
+    first = dependency()
+    next(first)
+    finished = background(finish)
+    one.lock(name).release()
+    finished.result()
+
+
+@each_kind
+def test_a_task_does_not_wait_for_its_own_block(cluster, name):
+    async def main():
+        async with conch.AsyncConch(cluster.addr["a"]) as client, client.lock(name):
+            with pytest.raises(conch.ConchError, match="would wait for itself"):
+                await client.lock(name)
+            cluster.await_waiters(name, 0)
+
+    asyncio.run(main())

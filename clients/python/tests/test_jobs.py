@@ -5,6 +5,7 @@ import datetime
 import logging
 
 import pytest
+from kinds import each_kind
 from proxy import lose_answer, lose_call
 
 import conch
@@ -16,6 +17,7 @@ def command_is_done(cluster, name, *flags):
     return result.returncode == 9
 
 
+@each_kind
 def test_once(cluster, one, other, name):
     with one.lock(name, once="2026-12", label="the sender") as hold:
         assert hold.key == "2026-12"
@@ -27,6 +29,7 @@ def test_once(cluster, one, other, name):
         one.lock(name, once="2027-01")
 
 
+@each_kind
 def test_done_and_complete(one, name):
     with one.lock(name) as hold:
         assert not hold.done("k") and hold.key is None
@@ -39,6 +42,7 @@ def test_done_and_complete(one, name):
 @pytest.mark.parametrize(
     "error", [KeyError("row 17\nof é" * 50), KeyboardInterrupt(), SystemExit()]
 )
+@each_kind
 def test_a_run_that_fails_leaves_its_key_open(one, name, error):
     with pytest.raises(type(error)), one.lock(name, once="k"):
         raise error
@@ -52,14 +56,17 @@ def test_a_run_that_fails_leaves_its_key_open(one, name, error):
         one.lock(name, once="k")
 
 
-def test_a_run_that_loses_its_lock_is_not_recorded(cluster, one, name, caplog):
+@each_kind
+def test_a_run_that_loses_its_lock_is_not_recorded(kind, cluster, one, name, caplog):
     with pytest.raises(conch.Lost, match="may run again"), one.lock(name, once="k") as hold:
         cluster.run("unlock", "--force", name, "--reason", "stuck")
         hold.wait()
+    kind.release(name)
     with caplog.at_level(logging.WARNING, "conch"), one.lock(name, once="k"):
         assert name in caplog.text  # The peer warns that it may run for the second time.
 
 
+@each_kind
 def test_a_run_that_is_cancelled_is_not_recorded(cluster, name):
     async def main():
         async with conch.AsyncConch(cluster.addr["a"]) as client:
@@ -79,6 +86,7 @@ def test_a_run_that_is_cancelled_is_not_recorded(cluster, name):
 
 
 @pytest.mark.parametrize("rule", [lose_call, lose_answer])
+@each_kind
 def test_records_are_repeated(proxy, connect, name, rule):
     client = connect(proxy.addr)
     proxy.once("Begin", rule)
@@ -111,6 +119,7 @@ def test_once_at_a_peer_without_begin(proxy, connect, name):
         ("month", ["--every", "month", "--zone", "Europe/Berlin"], "Europe/Berlin"),
     ],
 )
+@each_kind
 def test_periods_have_the_keys_of_the_command(cluster, one, name, every, flags, zone):
     # No period ends during the test if they begin half a day from now.
     at = f"{datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=12):%H:%M}"
@@ -120,6 +129,7 @@ def test_periods_have_the_keys_of_the_command(cluster, one, name, every, flags, 
     assert command_is_done(cluster, name, *flags, "--at", at)
 
 
+@each_kind
 def test_the_period_is_that_of_the_call_and_not_of_the_grant(proxy, connect, name):
     granted = []
     now = datetime.datetime.now
@@ -146,6 +156,7 @@ def test_bad_arguments(one, name, arguments, error, text):
     one.lock(name, wait=10).release()
 
 
+@each_kind
 def test_schedule_is_shared_with_the_command(cluster, one, name):
     hour = (datetime.datetime.now(datetime.timezone.utc).hour - 2) % 24
     job = {"schedule": f"0 {hour} * * *", "zone": "Etc/UTC", "grace": "1m30s"}

@@ -4,11 +4,13 @@ import gc
 import threading
 
 import pytest
+from kinds import each_kind
 from peers import LONG, SOON, until
 
 import conch
 
 
+@each_kind
 def test_one_holder_at_a_time(cluster, connect, name, background):
     clients = [connect(addr) for addr in cluster.addr.values()]
     inside, tokens = threading.Lock(), []
@@ -28,6 +30,7 @@ def test_one_holder_at_a_time(cluster, connect, name, background):
 
 @pytest.mark.filterwarnings("ignore:wait=-1")
 @pytest.mark.parametrize("wait", [0, 0.05, -1])
+@each_kind
 def test_a_wait_that_is_over_leaves_no_request(cluster, one, other, name, wait):
     with one.lock(name):
         with pytest.raises(conch.NotAcquired, match="not acquired") as caught:
@@ -51,6 +54,7 @@ def test_a_hold_outlasts_its_first_lease(cluster, connect, name):
         hold.check()
 
 
+@each_kind
 def test_a_hold_that_was_released_early_was_not_lost(one, name):
     with one.lock(name) as hold:
         hold.release()
@@ -60,6 +64,7 @@ def test_a_hold_that_was_released_early_was_not_lost(one, name):
             hold.check()
 
 
+@each_kind
 def test_an_exception_passes_and_frees_the_lock(one, other, name):
     with pytest.raises(KeyError), one.lock(name):
         raise KeyError
@@ -84,22 +89,25 @@ def test_close_ends_holds_and_waits(cluster, connect, other, name, background, e
     other.lock(name, SOON).release()
 
 
+@each_kind
 def test_a_holder_may_close_its_own_client(one, name):
     with one.lock(name) as hold:
         one.close()
     assert hold.left() == 0
 
 
-def test_a_forced_end_is_a_loss(cluster, one, other, name):
+@each_kind
+def test_a_forced_end_is_a_loss(kind, cluster, one, other, name):
     hold = one.lock(name)
     assert cluster.run("unlock", "--force", name, "--reason", "stuck", at="b").returncode == 0
     assert hold.wait(SOON)
     with pytest.raises(conch.Lost, match="stuck"):
         hold.note()
     with pytest.raises(conch.NotAcquired):  # The holder has the time to stop in.
-        other.lock(name, 0.1)
+        other.lock(name, 0.1, owner=None)
     with pytest.raises(conch.Lost, match="stuck"):
         hold.release()
+    kind.release(name)
     other.lock(name, SOON).release()
 
 
@@ -135,6 +143,7 @@ def test_downgrade(one, other, name):
         writer.check()
 
 
+@each_kind
 def test_notes(one, other, name):
     note = bytes(range(256)) * 16
     with one.lock(name) as hold:

@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/lock"
 	"github.com/conchlock/conch/cmd/conch/peer"
+	"github.com/conchlock/conch/cmd/conch/setup"
 )
 
 func TestMain(m *testing.M) {
@@ -24,7 +25,7 @@ func TestMain(m *testing.M) {
 // program is conch with the commands of this package, and those that run a peer or hold a lock.
 func program() *cobra.Command {
 	root := &cobra.Command{Use: "conch"}
-	root.AddCommand(peer.Command(), peer.ConfigCommand(), lock.Lock(), lock.Acquire(), lock.Release(), lock.Hold(), lock.Lead(), Leader(), Status(), Locks(), Why(), Peers(), Ask(), Unlock(), UI())
+	root.AddCommand(setup.Init(peer.Run), peer.Command(), peer.ConfigCommand(), lock.Lock(), lock.Acquire(), lock.Release(), lock.Hold(), lock.Lead(), Leader(), Status(), Locks(), Why(), Peers(), Ask(), Unlock(), UI())
 	root.AddCommand(Jobs(), Note(), Backup(), Restore(), Prune(), Voters(), Invite(), Remove(), Leave())
 	return root
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
@@ -15,16 +14,12 @@ import (
 func TestWhyWatchesTheTime(t *testing.T) {
 	t.Parallel()
 	longtest.Skip(t)
-	_, addr := conchtest.Alone(t)
-	why := conchtest.Start(t, addr, "why", "x", "--watch")
-	why.Line()
-	c, err := client.Dial(t.Context(), client.Config{Addr: addr})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	if err := c.Mutex("x").Do(t.Context(), func(context.Context, conch.Token) error { return nil }, conch.Every(time.Second, 0)); err != nil {
-		t.Fatal(err)
-	}
-	why.Await("overdue")
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		why := conchtest.Start(t, at.Addr, "why", "x", "--watch")
+		why.Line()
+		if err := at.Kind.Mutex(t, at.Client, "x").Do(t.Context(), func(context.Context, conch.Token) error { return nil }, conch.Every(time.Second, 0)); err != nil {
+			t.Fatal(err)
+		}
+		why.Await("overdue")
+	})
 }

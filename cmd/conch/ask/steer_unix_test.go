@@ -13,25 +13,34 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/view"
 )
 
 // With --json, ask and unlock print the holder, as leader does.
 func TestSteerJSON(t *testing.T) {
+	longtest.Skip(t) // A long lease learns of force at its next renewal.
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	holds := conchtest.StartLock(t, addr, "x", "--label", "the job", "--", "sleep", "600")
-	conchtest.Wait(t, "the holder", func() bool { code, _, _ := runConch(t, "leader", "x", "--addr", addr); return code == exit.OK })
-	for _, args := range [][]string{{"ask"}, {"unlock", "--force"}} {
-		code, out, stderr := runConch(t, append(args, "x", "--reason", "it hangs", "--json", "--addr", addr)...)
-		var h view.Holder
-		if err := json.Unmarshal([]byte(out), &h); err != nil || code != exit.OK || h.Peer != "a" || h.Label != "the job" || h.Token == 0 {
-			t.Errorf("%v: exit %d, %v: %s%s", args, code, err, out, stderr)
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		holds := at.Lock("x", "--label", "the job", "--", "sh", "-c", "echo in; exec sleep 600")
+		holds.Expect("in")
+		for _, args := range [][]string{{"ask"}, {"unlock", "--force"}} {
+			code, out, stderr := runConch(t, append(args, "x", "--reason", "it hangs", "--json", "--addr", at.Addr)...)
+			if args[0] == "ask" && at.Kind.AskError() != nil {
+				if code != exit.False || !strings.Contains(stderr, "cannot be asked") {
+					t.Errorf("ask: exit %d: %s%s", code, out, stderr)
+				}
+				continue
+			}
+			var h view.Holder
+			if err := json.Unmarshal([]byte(out), &h); err != nil || code != exit.OK || h.Peer != "a" || h.Label != "the job" || h.Token == 0 {
+				t.Errorf("%v: exit %d, %v: %s%s", args, code, err, out, stderr)
+			}
 		}
-	}
-	if code := holds.Wait(); code != exit.Lost {
-		t.Errorf("the holder exits with %d", code)
-	}
+		if code := holds.Wait(); code != exit.Lost {
+			t.Errorf("the holder exits with %d", code)
+		}
+	})
 }
 
 // An operator sees who holds a lock, asks for it, and ends the hold, from a shell.

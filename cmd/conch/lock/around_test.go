@@ -41,31 +41,34 @@ func TestLockInheritedEnvironment(t *testing.T) {
 // waits for its end, and says for whom.
 func TestLockEnvironmentOfAnother(t *testing.T) {
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	holder := child.Start(t, child.Self("lock", "x", "--", "sh", "-c", `echo "$CONCH_HELD_BY"; exec cat`), "CONCH_ADDR="+addr)
-	next := child.Start(t, child.Self("lock", "x", "--", "true"), "CONCH_ADDR="+addr, settings.HeldByEnv+"="+holder.Line())
-	line := next.ErrLine()
-	if want := fmt.Sprintf("is held by process %d", holder.Process.Pid); !strings.Contains(line, want) {
-		t.Errorf("it says %q, want %q", line, want)
-	}
-	holder.Finish()
-	next.Exits(0)
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		holder := child.Start(t, child.Self(append([]string{"lock"}, at.Args("x", "--", "sh", "-c", `echo "$CONCH_HELD_BY"; exec cat`)...)...), "CONCH_ADDR="+at.Addr)
+		next := child.Start(t, child.Self("lock", "x", "--", "true"), "CONCH_ADDR="+at.Addr, settings.HeldByEnv+"="+holder.Line())
+		line := next.ErrLine()
+		if want := fmt.Sprintf("is held by process %d", holder.Process.Pid); !strings.Contains(line, want) {
+			t.Errorf("it says %q, want %q", line, want)
+		}
+		holder.Finish()
+		at.Release("x")
+		next.Exits(0)
+	})
 }
 
 // A command that waits for the lock that is held for it ends the wait, also if it does not
 // mean to wait, or has lost its parent.
 func TestLockWaitsForItself(t *testing.T) {
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	self := os.Args[0]
-	for _, script := range []string{
-		"exec " + self + " lock x -- true",
-		self + " lock x --try -- true",
-		"(" + self + " lock x --wait 1h -- true & )",
-	} {
-		r := conchtest.StartLock(t, addr, "x", "--", "sh", "-c", script)
-		if r.Wait(); !strings.Contains(r.Err.String(), "it would wait for itself") {
-			t.Errorf("%s: %v, %s", script, r.ProcessState, r.Err.String())
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		self := os.Args[0]
+		for _, script := range []string{
+			"exec " + self + " lock x -- true",
+			self + " lock x --try -- true",
+			"(" + self + " lock x --wait 1h -- true & )",
+		} {
+			r := at.Lock("x", "--", "sh", "-c", script)
+			if r.Wait(); !strings.Contains(r.Err.String(), "it would wait for itself") {
+				t.Errorf("%s: %v, %s", script, r.ProcessState, r.Err.String())
+			}
 		}
-	}
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 func startHold(t *testing.T, addr string, args ...string) *child.Process {
@@ -93,33 +94,37 @@ func TestHoldWithClosedInput(t *testing.T) {
 // still be at work.
 func TestHoldEnds(t *testing.T) {
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	for lock, tt := range map[string]struct {
-		flags []string
-		end   func(p *child.Process, lock string)
-		code  int
-		why   string
-	}{
-		"forced": {code: exit.Lost, why: "was lost: me forced an unlock: stuck", end: func(_ *child.Process, lock string) {
-			runConch(t, "unlock", "--force", lock, "--by", "me", "--reason", "stuck", "--addr", addr)
-		}},
-		"slow": {flags: []string{"--max-time", "1ms"}, code: exit.TimedOut, why: "longer than --max-time", end: func(*child.Process, string) {}},
-		"signalled": {code: 128 + int(syscall.SIGTERM), why: "interrupted", end: func(p *child.Process, _ string) {
-			_ = p.Process.Signal(syscall.SIGTERM) // Otherwise no line comes.
-		}},
-	} {
-		t.Run(lock, func(t *testing.T) {
-			t.Parallel()
-			p := startHold(t, addr, append(tt.flags, lock, "--ttl", "1m")...)
-			token := nextEvent(t, p, "acquired").Token
-			tt.end(p, lock)
-			if e := nextEvent(t, p, "lost"); e.Token != token || !strings.Contains(e.Message, tt.why) {
-				t.Errorf("the second line is %+v, want token %d and %q", e, token, tt.why)
-			}
-			p.Exits(tt.code)
-			hangUp(startHold(t, addr, lock, "--try"), exit.NotAcquired)
-		})
-	}
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		for lock, tt := range map[string]struct {
+			flags []string
+			end   func(p *child.Process, lock string)
+			code  int
+			why   string
+		}{
+			"forced": {code: exit.Lost, why: "was lost: me forced an unlock: stuck", end: func(_ *child.Process, lock string) {
+				runConch(t, "unlock", "--force", lock, "--by", "me", "--reason", "stuck", "--addr", at.Addr)
+			}},
+			"slow": {flags: []string{"--max-time", "1ms"}, code: exit.TimedOut, why: "longer than --max-time", end: func(*child.Process, string) {}},
+			"signalled": {code: 128 + int(syscall.SIGTERM), why: "interrupted", end: func(p *child.Process, _ string) {
+				_ = p.Process.Signal(syscall.SIGTERM) // Otherwise no line comes.
+			}},
+		} {
+			t.Run(lock, func(t *testing.T) {
+				if lock == "forced" {
+					longtest.Skip(t) // A long lease learns of force at its next renewal.
+				}
+				t.Parallel()
+				p := startHold(t, at.Addr, append(at.Args(lock, "--ttl", "1m"), tt.flags...)...)
+				token := nextEvent(t, p, "acquired").Token
+				tt.end(p, lock)
+				if e := nextEvent(t, p, "lost"); e.Token != token || !strings.Contains(e.Message, tt.why) {
+					t.Errorf("the second line is %+v, want token %d and %q", e, token, tt.why)
+				}
+				p.Exits(tt.code)
+				hangUp(startHold(t, at.Addr, lock, "--try"), exit.NotAcquired)
+			})
+		}
+	})
 }
 
 // fullPipe returns the ends of a pipe that takes no more.
@@ -224,16 +229,17 @@ func TestHoldReadsDoneAfterMark(t *testing.T) {
 // A job is done only if the program says so, because a crash closes the input, too.
 func TestHoldOnce(t *testing.T) {
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	for _, says := range []string{"", "not done\n", "done\r\n"} {
-		p := startHold(t, addr, "x", "--once", "today")
-		if e := nextEvent(t, p, "acquired"); e.Key != "today" {
-			t.Errorf("the key is %q", e.Key)
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		for _, says := range []string{"", "not done\n", "done\r\n"} {
+			p := startHold(t, at.Addr, at.Args("x", "--once", "today")...)
+			if e := nextEvent(t, p, "acquired"); e.Key != "today" {
+				t.Errorf("the key is %q", e.Key)
+			}
+			fmt.Fprint(p.In, says)
+			hangUp(p, exit.OK)
 		}
-		fmt.Fprint(p.In, says)
-		hangUp(p, exit.OK)
-	}
-	p := startHold(t, addr, "x", "--once", "today", "--code-done", "3")
-	nextEvent(t, p, "done")
-	p.Exits(3)
+		p := startHold(t, at.Addr, at.Args("x", "--once", "today", "--code-done", "3")...)
+		nextEvent(t, p, "done")
+		p.Exits(3)
+	})
 }

@@ -81,31 +81,32 @@ func TestLockExitCodes(t *testing.T) {
 // Who does not get the lock in time says so, with a code of its own.
 func TestLockNotAcquired(t *testing.T) {
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	holder, in := conchtest.Holding(t, addr)
-	for _, flags := range [][]string{{"--try"}, {"-n"}, {"-w", "0.05"}, {"--wait", "0"}, {"--wait", "50ms"}, {"--wait", "50ms", "--code-not-acquired", "5"}} {
-		r := conchtest.StartLock(t, addr, append(append([]string{"x"}, flags...), "--", "echo", "never")...)
-		want := exit.NotAcquired
-		if len(flags) == 4 {
-			want = 5
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		holder, in := conchtest.Holding(t, at.Addr, at.Args("x")[1:]...)
+		for _, flags := range [][]string{{"--try"}, {"-n"}, {"-w", "0.05"}, {"--wait", "0"}, {"--wait", "50ms"}, {"--wait", "50ms", "--code-not-acquired", "5"}} {
+			r := at.Lock(append(append([]string{"x"}, flags...), "--", "echo", "never")...)
+			want := exit.NotAcquired
+			if len(flags) == 4 {
+				want = 5
+			}
+			if code := r.Wait(); code != want || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "not acquired") || !strings.Contains(r.Err.String(), ") at peer a for ") || !strings.Contains(r.Err.String(), "process") {
+				t.Errorf("%v: exit %d, stdout %q, stderr %q", flags, code, r.Out.String(), r.Err.String())
+			}
 		}
-		if code := r.Wait(); code != want || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "not acquired") || !strings.Contains(r.Err.String(), ") at peer a for ") || !strings.Contains(r.Err.String(), "process") {
-			t.Errorf("%v: exit %d, stdout %q, stderr %q", flags, code, r.Out.String(), r.Err.String())
+		for _, flag := range []string{"--try", "--wait=50ms"} {
+			if r := at.Lock("x", flag, "--code-not-acquired", "0", "--", "echo", "never"); r.Wait() != 0 || r.Out.Len()+r.Err.Len() > 0 {
+				t.Errorf("%s, and that is fine: %v, stdout %q, stderr %q", flag, r.ProcessState, r.Out.String(), r.Err.String())
+			}
 		}
-	}
-	for _, flag := range []string{"--try", "--wait=50ms"} {
-		if r := conchtest.StartLock(t, addr, "x", flag, "--code-not-acquired", "0", "--", "echo", "never"); r.Wait() != 0 || r.Out.Len()+r.Err.Len() > 0 {
-			t.Errorf("%s, and that is fine: %v, stdout %q, stderr %q", flag, r.ProcessState, r.Out.String(), r.Err.String())
+		r := at.Lock("x", "--", "echo", "at last")
+		in.Close()
+		if code := holder.Wait(); code != 0 {
+			t.Errorf("the holder ends with %d: %s", code, holder.Err.String())
 		}
-	}
-	r := conchtest.StartLock(t, addr, "x", "--", "echo", "at last")
-	in.Close()
-	if code := holder.Wait(); code != 0 {
-		t.Errorf("the holder ends with %d: %s", code, holder.Err.String())
-	}
-	if code := r.Wait(); code != 0 || r.Out.String() != "at last\n" {
-		t.Errorf("exit %d, %q, %q", code, r.Out.String(), r.Err.String())
-	}
+		if code := r.Wait(); code != 0 || r.Out.String() != "at last\n" {
+			t.Errorf("exit %d, %q, %q", code, r.Out.String(), r.Err.String())
+		}
+	})
 }
 
 // Everybody in the cluster sees the label. By default it names the program, and has none

@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/peer"
+	"github.com/conchlock/conch/cmd/conch/setup"
 )
 
 func TestMain(m *testing.M) {
@@ -25,7 +26,7 @@ func TestMain(m *testing.M) {
 // program is conch with the commands of this package, and those that run and ask a peer.
 func program() *cobra.Command {
 	root := &cobra.Command{Use: "conch"}
-	root.AddCommand(peer.Command(), peer.ConfigCommand(), Lock(), Hold(), Lead(), ask.Leader(), ask.Status(), ask.Locks(), ask.Why(), ask.Peers(), ask.Ask(), ask.Unlock(), ask.UI())
+	root.AddCommand(setup.Init(peer.Run), peer.Command(), peer.ConfigCommand(), Lock(), Hold(), Lead(), ask.Leader(), ask.Status(), ask.Locks(), ask.Why(), ask.Peers(), ask.Ask(), ask.Unlock(), ask.UI())
 	root.AddCommand(ask.Jobs(), ask.Note(), ask.Backup(), ask.Restore(), ask.Voters(), ask.Invite(), ask.Remove(), ask.Leave())
 	root.AddCommand(Acquire(), Renew(), Release())
 	return root

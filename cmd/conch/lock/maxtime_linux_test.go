@@ -45,23 +45,24 @@ func TestMaxTimeWithAnotherUser(t *testing.T) {
 // The author of a deploy script learns which process keeps the job from ending, and which flag helps.
 func TestServiceInBackground(t *testing.T) {
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	for limit, code := range map[string]int{"1s": exit.TimedOut, "1h": exit.OK} {
-		p := conchtest.StartLock(t, addr, limit, "--once", "k", "--max-time", limit, "--", "sh", "-c", "sleep 1000 & echo $!")
-		process := "sleep (" + p.Line() + ")"
-		p.Await("use --command-only")
-		if code == exit.OK {
-			_ = p.Process.Signal(unix.SIGTERM) // The exit code shows a failure.
-		}
-		if got := p.Wait(); got != code {
-			t.Errorf("--max-time %s: exit %d, want %d", limit, got, code)
-		}
-		_, last, _ := strings.Cut(p.Err.String(), "\n")
-		_, record, _ := runConch(t, "jobs", limit, "--json", "--addr", addr)
-		for _, text := range []string{last, record} {
-			if !strings.Contains(text, process) || !strings.Contains(text, "--command-only") {
-				t.Errorf("--max-time %s: want %s and the flag in:\n%s", limit, process, text)
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		for limit, code := range map[string]int{"1s": exit.TimedOut, "1h": exit.OK} {
+			p := at.Lock(limit, "--once", "k", "--max-time", limit, "--", "sh", "-c", "sleep 1000 & echo $!")
+			process := "sleep (" + p.Line() + ")"
+			p.Await("use --command-only")
+			if code == exit.OK {
+				_ = p.Process.Signal(unix.SIGTERM) // The exit code shows a failure.
+			}
+			if got := p.Wait(); got != code {
+				t.Errorf("--max-time %s: exit %d, want %d", limit, got, code)
+			}
+			_, last, _ := strings.Cut(p.Err.String(), "\n")
+			_, record, _ := runConch(t, "jobs", limit, "--json", "--addr", at.Addr)
+			for _, text := range []string{last, record} {
+				if !strings.Contains(text, process) || !strings.Contains(text, "--command-only") {
+					t.Errorf("--max-time %s: want %s and the flag in:\n%s", limit, process, text)
+				}
 			}
 		}
-	}
+	})
 }

@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/view"
 )
@@ -24,20 +26,29 @@ type step struct {
 	out, err string
 }
 
-// follow runs steps in order, at a new peer.
+// follow runs steps in order, at a new peer for each kind of hold.
 func follow(t *testing.T, steps ...step) {
 	t.Helper()
-	_, addr := conchtest.Alone(t)
-	followAt(t, addr, steps...)
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		followAt(t, at, steps...)
+	})
 }
 
-func followAt(t *testing.T, addr string, steps ...step) {
+func followAt(t *testing.T, at conchtest.Peer, steps ...step) {
 	t.Helper()
 	has := func(text, want string) bool { return strings.Contains(text, want) && (text == "") == (want == "") }
 	for _, s := range steps {
-		p := conchtest.Start(t, addr, strings.Fields(s.line)...)
+		args := strings.Fields(s.line)
+		reserves := at.Kind != holdkind.Plain && (args[0] == "lock" || args[0] == "hold")
+		if reserves && !slices.Contains(args, "--and") { // Only plain holds can be combined.
+			args = append(args[:1], at.Args(args[1:]...)...)
+		}
+		p := conchtest.Start(t, at.Addr, args...)
 		if code := p.Wait(); code != s.code || !has(p.Out.String(), s.out) || !has(p.Err.String(), s.err) {
 			t.Errorf("conch %s: got exit %d, %q, %q; want %d, %q, %q", s.line, code, p.Out.String(), p.Err.String(), s.code, s.out, s.err)
+		}
+		if reserves {
+			at.Release(args[1])
 		}
 	}
 }
@@ -104,19 +115,20 @@ func TestAttempts(t *testing.T) {
 
 func TestHoldRerun(t *testing.T) {
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	conchtest.StartLock(t, addr, "x", "--once", "k", "--", "false").Exits(1)
-	p := startHold(t, addr, "x", "--rerun")
-	if e := nextEvent(t, p, "acquired"); e.Key != "k" {
-		t.Errorf("the key is %q", e.Key)
-	}
-	fmt.Fprintln(p.In, doneLine)
-	hangUp(p, exit.OK)
-	p = startHold(t, addr, "x", "--rerun")
-	if e := nextEvent(t, p, "done"); e.Key != "k" {
-		t.Errorf("the key is %q", e.Key)
-	}
-	p.Exits(exit.OK)
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		at.Lock("x", "--once", "k", "--", "false").Exits(1)
+		p := startHold(t, at.Addr, at.Args("x", "--rerun")...)
+		if e := nextEvent(t, p, "acquired"); e.Key != "k" {
+			t.Errorf("the key is %q", e.Key)
+		}
+		fmt.Fprintln(p.In, doneLine)
+		hangUp(p, exit.OK)
+		p = startHold(t, at.Addr, at.Args("x", "--rerun")...)
+		if e := nextEvent(t, p, "done"); e.Key != "k" {
+			t.Errorf("the key is %q", e.Key)
+		}
+		p.Exits(exit.OK)
+	})
 }
 
 // Scripts may have used pause and resume as prefixes of conch jobs.
@@ -182,15 +194,16 @@ func TestKeyWithoutAttempts(t *testing.T) {
 func TestPauseOfAHeldLock(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	nextEvent(t, startHold(t, addr, "x", "--once", "k"), "acquired")
-	nextEvent(t, startHold(t, addr, "y", "--shared"), "acquired")
-	followAt(t, addr,
-		step{"jobs pause x --wait 3s --by alice", exit.NotAcquired, "", "the pause of x stands"},
-		step{"jobs", exit.OK, "paused by alice, running", ""},
-		step{"jobs pause x --no-wait", exit.OK, "x is paused, but its current run or reservation goes on", ""},
-		step{"jobs pause y --wait 4s", exit.NotAcquired, "", "nothing is stored yet"},
-	)
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		nextEvent(t, startHold(t, at.Addr, at.Args("x", "--once", "k")...), "acquired")
+		nextEvent(t, startHold(t, at.Addr, "y", "--shared"), "acquired")
+		followAt(t, at,
+			step{"jobs pause x --wait 3s --by alice", exit.NotAcquired, "", "the pause of x stands"},
+			step{"jobs", exit.OK, "paused by alice, running", ""},
+			step{"jobs pause x --no-wait", exit.OK, "x is paused, but its current run or reservation goes on", ""},
+			step{"jobs pause y --wait 4s", exit.NotAcquired, "", "nothing is stored yet"},
+		)
+	})
 }
 
 // Commands that a later pause overtakes say so, and leave that pause in force.
@@ -212,11 +225,12 @@ func TestOvertakenPauseAndResume(t *testing.T) {
 		waiters := v.Lock("x").Waiters
 		return len(waiters) == 2 && time.Since(waiters[1].Since) > 2*time.Second
 	})
-	followAt(t, addr, step{"jobs pause x --no-wait --by carol", exit.OK, "x is paused", ""})
+	at := conchtest.Peer{Addr: addr, Kind: holdkind.Plain}
+	followAt(t, at, step{"jobs pause x --no-wait --by carol", exit.OK, "x is paused", ""})
 	hangUp(run, exit.OK)
 	resume.Exits(exit.False)
 	resume.Await("that later pause stands")
 	pause.Exits(exit.OK)
 	pause.Await("a later pause has replaced this one")
-	followAt(t, addr, step{"lock x --once k -- echo ran", exit.NotAcquired, "", "paused by carol"})
+	followAt(t, at, step{"lock x --once k -- echo ran", exit.NotAcquired, "", "paused by carol"})
 }

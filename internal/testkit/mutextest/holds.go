@@ -11,14 +11,15 @@ import (
 )
 
 // endByForce ends a hold as an operator does.
-func endByForce(t *testing.T, s Source, hold *conch.Hold) {
+func endByForce(t *testing.T, s Source, hold *conch.Hold) *view.Holder {
 	t.Helper()
-	_, err := Answered(func() (view.Holder, error) {
+	h, err := Answered(func() (view.Holder, error) {
 		return s.EndHold(t.Context(), hold.Lock(), hold.Token(), conch.Request{By: "operator", Reason: "test"})
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	return &h
 }
 
 // runAfterEnd checks that Run starts no work under a hold that has ended.
@@ -82,7 +83,9 @@ func detachedWork(t *testing.T, s []Source) {
 // unlockAfterEnd checks that Unlock reports a loss, even right after another Unlock.
 func unlockAfterEnd(t *testing.T, s []Source) {
 	other, hold := lock(t, s[0], "y"), lock(t, s[0], "x")
-	endByForce(t, s[0], hold)
+	if endByForce(t, s[0], hold).IsReservation() { // A long lease learns of force at its next renewal.
+		<-hold.Context().Done()
+	}
 	unlock(t, other)
 	if err := hold.Unlock(); !errors.Is(err, conch.ErrLost) {
 		t.Errorf("Unlock returns %v, want ErrLost", err)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/view"
 )
 
@@ -34,38 +36,63 @@ func VirtualSuite(t *testing.T, make func(t *testing.T, n int) []Source) {
 	})
 }
 
-func suite(t *testing.T, make func(t *testing.T, n int) []Source, within func(*testing.T, func(*testing.T))) {
-	for _, c := range []struct {
-		name    string
-		sources int
-		run     func(t *testing.T, s []Source)
-	}{
+// KindSuite runs the cases for exclusive holds with each kind of hold, in virtual time. The function open
+// returns the source for a peer.
+func KindSuite(t *testing.T, open func(c *conchtest.Cluster, peer string) Source) {
+	for _, c := range exclusiveCases() {
+		t.Run(c.name, func(t *testing.T) {
+			holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+				cluster := kind.Cluster(t, c.sources)
+				var sources []Source
+				for _, peer := range cluster.Peers() {
+					sources = append(sources, kind.Locks(t, open(cluster, peer.Name())))
+				}
+				c.run(t, sources)
+			})
+		})
+	}
+}
+
+type testCase struct {
+	name    string
+	sources int
+	run     func(t *testing.T, s []Source)
+}
+
+// exclusiveCases returns the cases that apply to every kind of hold.
+func exclusiveCases() []testCase {
+	return []testCase{
 		{"one at a time", 3, oneAtATime},
-		{"gives up", 2, givesUp},
 		{"tries", 2, tries},
 		{"unlocks once", 1, unlocksOnce},
-		{"closes", 3, closes}, // a majority of peers stays
 		{"does", 1, does},
 		{"in order", 1, inOrder},
-		{"bad names", 1, badNames},
-		{"cancelled at once", 2, cancelled},
 		{"progress", 2, progress},
-		{"leads", 3, leads}, // without the first one, a majority is left
 		{"once", 3, once},
 		{"notes", 3, notes},
-		{"error kinds", 1, errorKinds},
-		{"readers", 3, readers},
-		{"many readers", 2, manyReaders},
-		{"looks among waiters", 2, looksAmongWaiters},
-		{"semaphore", 2, semaphore},
 		{"waits for itself", 1, itself},
 		{"detached work", 1, detachedWork},
 		{"run after the end", 1, runAfterEnd},
 		{"contexts end together", 1, contextsEndTogether},
 		{"unlock after the end", 1, unlockAfterEnd},
-		{"leads again", 1, leadsAgain},
 		{"does with hold", 1, doesWithHold},
-	} {
+	}
+}
+
+func suite(t *testing.T, make func(t *testing.T, n int) []Source, within func(*testing.T, func(*testing.T))) {
+	for _, c := range append(exclusiveCases(), []testCase{
+		{"gives up", 2, givesUp},
+		{"closes", 3, closes}, // a majority of peers stays
+		{"bad names", 1, badNames},
+		{"cancelled at once", 2, cancelled},
+		{"leads", 3, leads}, // without the first one, a majority is left
+		{"error kinds", 1, errorKinds},
+		{"readers", 3, readers},
+		{"many readers", 2, manyReaders},
+		{"looks among waiters", 2, looksAmongWaiters},
+		{"semaphore", 2, semaphore},
+		{"leads again", 1, leadsAgain},
+	}...) {
 		t.Run(c.name, func(t *testing.T) {
 			within(t, func(t *testing.T) { c.run(t, make(t, c.sources)) })
 		})
@@ -279,7 +306,7 @@ func cancelled(t *testing.T, s []Source) {
 	unlock(t, lock(t, s[1], "x"))
 }
 
-// progress is told while a caller waits, and not after that.
+// progress is told while a caller waits, and not after that. A long lease does not show its trace.
 func progress(t *testing.T, s []Source) {
 	hold, err := s[0].Mutex("x").Lock(t.Context(), conch.WithLabel("who holds"), conch.WithTrace("00-1-2-01"))
 	if err != nil {
@@ -292,7 +319,7 @@ func progress(t *testing.T, s []Source) {
 		if returned.Load() {
 			t.Error("told after Lock has returned")
 		}
-		if h := l.Holder; h != nil && place == 1 && l.Name == "x" && h.Label == "who holds" && h.Trace == "00-1-2-01" &&
+		if h := l.Holder; h != nil && place == 1 && l.Name == "x" && h.Label == "who holds" && (h.Trace == "00-1-2-01") != h.IsReservation() &&
 			h.Token == uint64(hold.Token()) && l.Waiters[0].Label == "who waits" {
 			cancel(seen)
 		}
