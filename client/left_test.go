@@ -77,6 +77,7 @@ func depart(t *testing.T, step bool) *departure {
 	d.hold, err = c.Mutex("x").Lock(ctx, options...)
 	d.must(err)
 	d.must(d.hold.SetNote(ctx, []byte("old")))
+	<-time.After(10 * hop) // By then all voters know the ticket.
 
 	d.world.Delay(hop, hop)
 	d.cut("da", "de")

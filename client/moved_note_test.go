@@ -26,17 +26,33 @@ func TestMovedDowngradeSeesNoteByToken(t *testing.T) {
 		dial := n.on.Dial
 		n.on.Dial = func(ctx context.Context, network, path string) (net.Conn, error) {
 			conn, err := dial(ctx, network, path)
-			return &watched{conn, func(b []byte) {
-				if bytes.Contains(b, []byte("Downgrade")) {
-					write()
-				}
-			}}, err
+			return &lateDowngrade{conn, write}, err
 		}
 		hold = must(n.client("a,b", client.Config{Eager: true}).RWMutex("x").Lock(t.Context()))
 		check(hold.SetNote(t.Context(), []byte("old")))
+		<-time.After(ttl / 10) // No keep-alive is sent together with Downgrade.
 		check(hold.Downgrade())
 		wantNote(t, hold, "new")
 	})
+}
+
+// lateDowngrade is a connection that holds Downgrade back until a function has returned. Keep-alives pass
+// meanwhile, because a write by token waits for them.
+type lateDowngrade struct {
+	net.Conn
+	before func()
+}
+
+func (c *lateDowngrade) Write(b []byte) (int, error) {
+	if !bytes.Contains(b, []byte("Downgrade")) {
+		return c.Conn.Write(b)
+	}
+	call := bytes.Clone(b)
+	go func() {
+		c.before()
+		_, _ = c.Conn.Write(call)
+	}()
+	return len(b), nil
 }
 
 // Only a and b have the note, so no majority confirms it after the crash of a.
