@@ -113,7 +113,7 @@ def test_a_job_that_ends_during_an_outage(binary, cleanup, connect, background, 
 
 
 def test_an_interrupted_job_does_not_wait_for_its_lease(one, proxy, name, monkeypatch):
-    monkeypatch.setattr(_long_lease, "_RELEASE_TIME", 0.1)
+    monkeypatch.setattr(_long_lease, "RELEASE_TIME", 0.1)
     hold = one.lock(name, once="k", lease=LONG)
     proxy.rules["Acquire"] = lambda call: None
     with pytest.raises(KeyboardInterrupt), hold:

@@ -125,10 +125,10 @@ func (o Owner) remove(ctx context.Context) (had bool, err error) {
 	return had, err
 }
 
-// removeWithin is remove with a time limit. It tries again while a peer or the disks are full, and for
-// reservation.CloseTime after Close.
-func (o Owner) removeWithin(ctx context.Context, limit time.Duration) (had bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// removeWithin is remove for a caller without a context. It tries again while a peer or the disks are
+// full, and for reservation.CloseTime after Close.
+func (o Owner) removeWithin(limit time.Duration) (had bool, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	ctx, stop := backoff.Linger(ctx, o.closed, reservation.CloseTime)
 	defer stop()
@@ -143,10 +143,23 @@ func (o Owner) removeWithin(ctx context.Context, limit time.Duration) (had bool,
 
 // takeBack removes what a failed Lock may have stored. The caller has called enter. A program may repeat
 // its Lock often, so the attempts in the background end with the patience.
-func (o Owner) takeBack(patience time.Duration) {
-	if _, err := o.removeWithin(context.Background(), reservation.CloseTime); err != nil {
-		o.holds.Go(func() { _, _ = o.removeWithin(o.closed, patience) }) // Lock has reported the outage.
+//
+// A voter stores a refused write once its disk works again. So after a refusal, a reservation that is
+// missing may still turn up.
+func (o Owner) takeBack(patience time.Duration, refused bool) {
+	settled := func(had bool, err error) bool { return err == nil && (had || !refused) }
+	if settled(o.removeWithin(reservation.CloseTime)) {
+		return
 	}
+	o.holds.Go(func() {
+		ctx, cancel := context.WithTimeout(o.closed, patience)
+		defer cancel()
+		for retry := newRetry(); retry.Wait(ctx); {
+			if settled(o.remove(ctx)) {
+				return
+			}
+		}
+	})
 }
 
 // background calls f in a goroutine. A later Close waits for it.

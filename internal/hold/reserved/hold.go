@@ -68,7 +68,7 @@ func (a *Agent) Lock(ctx context.Context, lock string, r locker.Request, terms L
 	}
 	if h.token != 0 { // A write that has failed may have been stored.
 		_ = h.Drop(err) // The caller has never seen the hold.
-		h.owner.takeBack(patience)
+		h.owner.takeBack(patience, errors.Is(err, fault.ErrNotesFull))
 	}
 	return nil, err
 }
@@ -245,7 +245,7 @@ func (h *hold) Release() error {
 	removal := make(chan error, 1)
 	h.owner.background(func() {
 		var err error
-		had, err = h.owner.removeWithin(context.Background(), max(h.terms.Length, reservation.ReleaseTime))
+		had, err = h.owner.removeWithin(max(h.terms.Length, reservation.ReleaseTime))
 		removal <- err
 	})
 	select {

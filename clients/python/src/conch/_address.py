@@ -134,6 +134,18 @@ def _read_keys(directory: Path) -> dict[str, object]:
     return keys if isinstance(keys, dict) else {}
 
 
+def is_locked_out(addr: str) -> bool:
+    """Report whether an address is only in use because the user may not read ADDR_FILE."""
+    try:
+        read_text(ADDR_FILE)
+    except PermissionError:
+        home = _default_dir()
+        return addr == UNIX + _own_socket() and not (home and _is_settled(home))
+    except (OSError, ValueError):
+        pass
+    return False
+
+
 def was_removed(addr: str) -> bool:
     """Report whether a socket is in the state directory of a machine that is no member any more."""
     directory = Path(addr.removeprefix(UNIX)).parent

@@ -29,9 +29,11 @@ from ._failover import Machine
 from ._http import Target
 from ._label import label_or_default
 from ._lease import end_of
-from ._link import Link, Message
+from ._link import Link, Lockout, Message
+from ._log import Log
 from ._loop import spawn, urgently
-from ._session import CLOSE_TIME, Session
+from ._patience import CLOSE_TIME
+from ._session import Session
 from ._tenure import CLOSED, Tenure
 from ._tls import Credentials
 from ._waiting import Changes
@@ -71,7 +73,7 @@ class Client:
         self.settings = settings
         self._label = label_or_default(settings.label)
         self.pid = os.getpid()
-        self.changes = Changes()
+        self.changes, self.log = Changes(), Log()
         self.current: Session | None = None
         self.session_id: str | None = None  # It outlasts its session, until there is another.
         self.closing = False  # No hold begins any more.
@@ -97,7 +99,7 @@ class Client:
         self._failure: ConchError = NoPeer()  # It says why the latest round has failed.
         self._accepted: Target | None = None  # The latest session has connected there.
         self._refused_at = math.inf  # Since then, only other peers have refused the credential.
-        self._rounds = 0
+        self._rounds, self._lockout = 0, Lockout()
         self._callers = 0  # So many tasks wait for a session.
         self._unresolved = False  # The addresses lead nowhere, or to two clusters.
 
@@ -359,7 +361,7 @@ class Client:
         session.link, session.broken, link.adopted = link, False, True
         self._accepted, self._refused_at = link.target, math.inf
         self._failures.clear()
-        self._failure = NoPeer()
+        self._failure, self._lockout = NoPeer(), Lockout()
         self.changes.announce()
         for hold in self._holds.values():
             hold.changes.announce()
@@ -373,6 +375,8 @@ class Client:
         if refusals and self._doubts(refusals[0], failures):
             refusals = []
         failure = self._failure = refusals[0] if refusals else NoPeer(texts or "no peer answers")
+        if self._lockout.confirms(failures.values()):
+            self.log.warn(texts)
         for hold in self._holds.values():
             if hold.ticket and isinstance(failure, (Denied, OtherCluster)):
                 hold.obstacle = f"it cannot move to another peer: {failure}"

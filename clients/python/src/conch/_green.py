@@ -58,6 +58,11 @@ def start_thread(work: Callable[[], object], name: str) -> None:
         threading.Thread(target=work, name=name, daemon=True).start()
 
 
+def shares_locks() -> bool:
+    """Report whether a thread from start_thread may use the program's locks, as logging does."""
+    return not _eventlet()
+
+
 def new_selector() -> selectors.BaseSelector:
     """Return a selector that, unlike epoll and kqueue, shares no state with a forked child."""
     if sys.platform == "win32" or not is_patched():

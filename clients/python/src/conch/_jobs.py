@@ -197,7 +197,7 @@ class Run:
 
     def log_warnings(self) -> None:
         """Log what the peer has warned of. A handler may block, so the caller's thread does it."""
-        for warning in self._warnings:
+        for warning in dict.fromkeys(self._warnings):  # An outage can repeat Begin.
             _warn(warning)
 
     def warn_of_exit(self, lock: str, error: BaseException | None) -> None:

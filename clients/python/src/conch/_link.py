@@ -8,11 +8,11 @@ import json
 import re
 import ssl
 import struct
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Collection, Coroutine
 from typing import Any
 
 from . import _credential
-from ._address import was_removed, why_waiting
+from ._address import UNIX, is_locked_out, was_removed, why_waiting
 from ._errors import ConchError, NoConnection, NoPeer, refusal
 from ._http import BROKEN, Connection, Target
 from ._protobuf import Fields
@@ -29,6 +29,11 @@ _LAST_MESSAGE = 2
 _NAME, _OUTCOME = 1, 5  # the numbers of fields in failure.proto
 _OLDER = "the peer runs an older version of Conch, which cannot do that; upgrade it"
 _OTHER_PORT = "it is not the client port of a peer; use the peer's socket or its --serve address"
+_JOIN_GROUP = (
+    "To use the service conch, join the group conch (gpasswd -a USER conch) and log in again;"
+    " in a systemd unit, set SupplementaryGroups=conch"
+)
+_LOCKOUT_ROUNDS = 5  # The socket of a starting peer is private for a moment.
 
 # Constants of the protocol: released peers name a missing field or call, and a refused
 # connection, only in these words.
@@ -57,6 +62,22 @@ def unknown_field(error: ConchError) -> str | None:
     """Return the field of a request that a peer has refused because it does not know it."""
     found = _UNKNOWN_FIELD.search(str(error)) if error.code == "invalid_argument" else None
     return found[1] if found else None
+
+
+class Forbidden(NoPeer):
+    """This user may not use the machine's peer."""
+
+
+class Lockout:
+    """Counts the rounds of a search in which every address was forbidden."""
+
+    rounds = 0
+
+    def confirms(self, failures: Collection[ConchError]) -> bool:
+        """Take the failures of a round. Return True once for each lockout."""
+        forbidden = failures and all(isinstance(error, Forbidden) for error in failures)
+        self.rounds = self.rounds + 1 if forbidden else 0
+        return self.rounds == _LOCKOUT_ROUNDS
 
 
 class Link:
@@ -191,6 +212,9 @@ class Link:
         invited = self._credentials and self._credentials.invited
         if invited and (refused := _credential.refusal(self.target.addr, why)):
             return refused
+        addr = self.target.addr
+        if isinstance(why, PermissionError) and addr.startswith(UNIX) or is_locked_out(addr):
+            return Forbidden(f"no peer answers at {addr}: {why}. {_JOIN_GROUP}")
         if invited and isinstance(why, ConnectionRefusedError):
             why = "connection refused; check that the peer runs, and that no firewall blocks it"
         elif isinstance(why, OSError) and was_removed(self.target.addr):

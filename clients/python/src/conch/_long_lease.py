@@ -19,15 +19,14 @@ from ._link import Message
 from ._loop import spawn, urgently
 from ._memo import BaseMemo, Memo
 from ._owner import BEGIN, RENEW, Owner, call_time, new_name
-from ._session import CLOSE_TIME
+from ._patience import CLOSE_TIME, RELEASE_TIME, WARN_TIME, Patience, is_refused, warn_after
 from ._tenure import CLOSED, RELEASED, Tenure
 from ._waiting import within
 
 T = TypeVar("T")
 
 _MAX_RENEW_AFTER = 10.0
-_RELEASE_TIME = 15.0  # After a release has failed, the voters free the lock when the lease ends.
-_NO_CONTACT = "no contact with a majority of the voters"
+_NO_CONTACT = "no contact with the peer, or with a majority of the voters"
 
 
 async def take(
@@ -36,16 +35,21 @@ async def take(
     """Wait for a lock, and hold it with a long lease. A skipped run reserves nothing (L13)."""
     await allow_reservations(client, want["lock"], length, end)
     owner = Owner(client, want["lock"], new_name(), want["label"])
+    patience = Patience(length)
+    # A refused Begin may be stored later. Repeated in the same visit, it uses no second attempt.
+    # But starts that have waited for each other must not each keep the lock for their patience.
+    stay = min(end, now() + patience.length)
 
     async def begin(visit: Tenure) -> LongLease:
         if run:
-            await run.begin(visit.memo, visit.token, end)
+            await patience.insist(stay, lambda: run.begin(visit.memo, visit.token, end))
         client.leases[owner.key] = None  # Even a write that fails may be stored.
-        return LongLease(owner, visit, length, await owner.write(visit, BEGIN, length, end))
+        sent = await patience.insist(stay, lambda: owner.write(visit, BEGIN, length, end))
+        return LongLease(owner, visit, length, sent)
 
     try:
         while True:
-            hold = await owner.visit(TO_BEGIN, end, begin)
+            hold = await patience.insist(end, lambda: owner.visit(TO_BEGIN, end, begin))
             client.check_open()
             if hold.lease.left() > length / 2:  # Otherwise the process was paused meanwhile.
                 client.leases[owner.key] = hold.end
@@ -53,20 +57,37 @@ async def take(
                 return hold
     except BaseException as error:
         if owner.key in client.leases:
-            removal = urgently(_remove(owner, CLOSE_TIME))
+            removal = spawn(_remove(owner, patience.length, is_refused(error)))
+            waiting = urgently(asyncio.wait([removal], timeout=CLOSE_TIME))
             if isinstance(error, ConchError):
-                await removal
+                await waiting
         raise
 
 
-async def _remove(owner: Owner, limit: float) -> bool:
-    """Try to remove a reservation, and report whether it was gone before."""
-    gone = False
+async def _remove(owner: Owner, limit: float, refused: bool = False) -> bool | None:
+    """Remove a reservation, and report whether the owner had it. Return None after a failure.
+
+    If the voters have refused the reservation, they may still store it once their disks work.
+    """
+    had, end, pauses = None, now() + limit, backoff(2.0)
     with contextlib.suppress(ConchError):
-        gone = not await within(limit, owner.remove(math.inf, patient=True))
+        while now() < end:
+            had = await within(end - now(), owner.remove(math.inf, patient=True))
+            if had or not refused:
+                break
+            await asyncio.sleep(next(pauses))
     if not owner.client.closing:  # Otherwise close_client tries again.
         owner.client.leases.pop(owner.key, None)
-    return gone
+    return had
+
+
+async def _warn_unreleased(client: Client, lock: str) -> None:
+    """Warn, and wait briefly for the log, because the program may be about to exit."""
+    logged = client.log.warn(
+        f"lock {lock!r}: the release is not confirmed, so the lock may stay taken until its lease"
+        " has run out; conch why shows how to free it"
+    )
+    await asyncio.wait([logged], timeout=WARN_TIME)
 
 
 def close_client(client: Client) -> asyncio.Future[None]:
@@ -76,10 +97,14 @@ def close_client(client: Client) -> asyncio.Future[None]:
         end_hold(CLOSED)
     closing = client.close()
 
+    async def remove(owner: Owner) -> None:
+        if await _remove(owner, CLOSE_TIME) is None and leases[owner.key]:
+            await _warn_unreleased(client, owner.lock)
+
     async def remove_all() -> None:
         last = client.successor()  # A client that is closing takes no visits.
         owners = [Owner(last, lock, name) for lock, name in leases]
-        await asyncio.gather(*(_remove(owner, CLOSE_TIME) for owner in owners))
+        await asyncio.gather(*map(remove, owners))
         await asyncio.gather(closing, last.close())
 
     return urgently(remove_all()) if leases else closing
@@ -90,7 +115,7 @@ class LongLease(Held):
 
     def __init__(self, owner: Owner, first: Tenure, length: float, sent: float):
         super().__init__(first.lock, first.token, Lease(end_after(sent, length), length))
-        self.memo = _VisitedMemo(self)
+        self.memo = _VisitedMemo(self, length)
         self.run: Run | None = None
         self.obstacle = _NO_CONTACT
         self._reserver, self._length = owner, length
@@ -114,15 +139,32 @@ class LongLease(Held):
 
     async def _renew_often(self) -> None:
         after = min(self._length / 10, _MAX_RENEW_AFTER)
-        pause, retries = after, backoff(2.0)
-        while not await self.changes.until(self.has_ended, pause):
+        while not await self.changes.until(self.has_ended, after):
+            renewal = spawn(self._renew_patiently())
+            await asyncio.wait([renewal], timeout=warn_after(self._length))
+            if not renewal.done():
+                left = f"the lock stays held for another {self.lease.left():.0f}s"
+                self._warn(f"cannot renew the lease ({self.obstacle}); {left}")
+                await renewal
+                self._warn("the lease is being renewed again")
+
+    def _warn(self, text: str) -> None:
+        if not self.has_ended():
+            self._reserver.client.log.warn(f"lock {self.lock!r}: {text}")
+
+    async def _renew_patiently(self) -> None:
+        """Return when the lease is renewed or has ended."""
+        pauses = backoff(2.0)
+        while not self.has_ended():
             try:
                 await self.visit(math.inf, self._renew)
             except ConchError as error:
                 if not self.has_ended():
-                    self.obstacle, pause = str(error), next(retries)
+                    self.obstacle = str(error)
+                await self.changes.until(self.has_ended, next(pauses))
             else:
-                self.obstacle, pause, retries = _NO_CONTACT, after, backoff(2.0)
+                self.obstacle = _NO_CONTACT
+                return
 
     async def _renew(self, visit: Tenure) -> None:
         sent = await self._reserver.write(visit, RENEW, self._length, math.inf)
@@ -168,7 +210,16 @@ class LongLease(Held):
         return urgently(self._give_back())
 
     async def _give_back(self) -> bool:
-        gone = await _remove(self._reserver, _RELEASE_TIME)
+        owner, client = self._reserver, self._reserver.client
+        removal = spawn(_remove(owner, max(self._length, RELEASE_TIME)))  # It outlasts this call.
+        await asyncio.wait([removal], timeout=RELEASE_TIME)
+        had = removal.result() if removal.done() else None
+        if had is None and not client.closing:
+            if owner.key in client.leases:
+                client.leases[owner.key] = None  # So close_client does not warn again.
+            if now() < self.lease.deadline:
+                await _warn_unreleased(client, self.lock)
+        gone = had is False
         if gone and self.lease.cause() == RELEASED:
             self._loss = NotReserved
         return gone
@@ -179,8 +230,8 @@ class _VisitedMemo(BaseMemo):
 
     outlasts = True
 
-    def __init__(self, hold: LongLease):
-        self.lock, self._hold = hold.lock, hold
+    def __init__(self, hold: LongLease, length: float):
+        self.lock, self._hold, self._length = hold.lock, hold, length
 
     async def _visit(
         self, wait: float, call: Callable[[Memo, float], Awaitable[Message]]
@@ -192,7 +243,13 @@ class _VisitedMemo(BaseMemo):
         return await self._visit(wait, Memo.recall)
 
     async def change(self, method: str, wait: float, fields: Callable[[], Message]) -> Message:
-        return await self._visit(wait, lambda memo, left: memo.change(method, left, fields))
+        end, patience = now() + wait, Patience(0 if method == "SetNote" else self._length)
+
+        def write() -> Awaitable[Message]:
+            rest = min(end, patience.end) - now()
+            return self._visit(rest, lambda memo, left: memo.change(method, left, fields))
+
+        return await patience.insist(end, write)
 
     async def call(self, method: str, wait: float, fields: Message) -> Message:
         return await self._visit(wait, lambda memo, left: memo.call(method, left, fields))

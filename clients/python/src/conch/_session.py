@@ -12,10 +12,10 @@ from ._errors import ConchError, NoPeer, has_ended_session
 from ._events import Event
 from ._link import MAX_PARALLEL, Link, Message
 from ._loop import spawn, start, urgently
+from ._patience import CLOSE_TIME
 from ._waiting import Changes, within
 
 TELL_TIME = 0.25  # A peer gets at least this long to confirm the end of a request.
-CLOSE_TIME = 2.0
 
 
 class Session:

@@ -1,0 +1,43 @@
+"""Logs warnings for the package's thread, which must never wait for a handler."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import sys
+
+from ._green import shares_locks, start_thread
+from ._loop import resolve, spawn
+
+
+class Log:
+    """Passes warnings to the logger "conch", one at a time and in order."""
+
+    def __init__(self) -> None:
+        self._latest: asyncio.Task[None] | None = None
+
+    def warn(self, text: str) -> asyncio.Task[None]:
+        """Queue a warning. The result is done when the handlers have returned."""
+        self._latest = spawn(_deliver(text, self._latest))
+        return self._latest
+
+
+async def _deliver(text: str, previous: asyncio.Task[None] | None) -> None:
+    if previous:
+        await asyncio.wait([previous])
+    logged: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+
+    def log() -> None:
+        try:
+            if shares_locks():
+                logging.getLogger("conch").warning("%s", text)
+            else:
+                sys.stderr.write(f"conch: {text}\n")
+        finally:
+            resolve(logged, None)
+
+    try:
+        start_thread(log, "conch-log")
+    except RuntimeError:  # The interpreter is exiting, or has no room for a thread.
+        log()
+    await logged

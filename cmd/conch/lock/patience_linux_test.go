@@ -1,0 +1,83 @@
+package lock
+
+import (
+	"errors"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+func TestWaitForAnAbsentPeer(t *testing.T) {
+	t.Parallel()
+	addr := "unix:" + filepath.Join(t.TempDir(), "s")
+	for flags, want := range map[string]time.Duration{
+		"--once k --lease 5m":           45 * time.Second,
+		"--once k --lease 20s":          20 * time.Second,
+		"--once k --lease 5m --wait 3s": 3 * time.Second,
+		"--once k --lease 5m --wait 1m": time.Minute,
+		"--once k --lease 5m --wait 0":  0,
+		"--once k --lease 5m --try":     0,
+		"--once k --owner build":        0,
+		"--once k":                      0,
+		"--lease 5m":                    0,
+		"--once closed --lease 5m":      orphanTime,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var o lockOptions
+			var stderr strings.Builder
+			cmd := &cobra.Command{}
+			cmd.SetContext(t.Context())
+			cmd.SetErr(&stderr)
+			o.addHolder(cmd)
+			o.addRequest(cmd)
+			if _, err := o.check(cmd, "x", cmd.ParseFlags(append(strings.Fields(flags), "--addr", addr))); err != nil {
+				t.Fatal(err)
+			}
+			if o.once.once == "closed" {
+				o.input = watchInput(strings.NewReader(""))
+			}
+			_, err := o.open(cmd, "x")
+			if took := time.Since(o.began); !errors.Is(err, client.ErrNoPeer) || took.Truncate(time.Second) != want || stderr.Len() > 0 {
+				t.Errorf("%s: %v after %s, want %s; stderr %q", flags, err, took, want, &stderr)
+			}
+		})
+	}
+}
+
+func TestForbiddenSocketIsReported(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	socket, err := net.Listen("unix", path)
+	if err = errors.Join(err, os.Chmod(path, 0)); err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	start := func(flags string) *child.Process {
+		cmd := child.Self(strings.Fields("lock x --once k --addr unix:" + path + " " + flags + " -- true")...)
+		if os.Geteuid() == 0 {
+			cmd = exec.Command("setpriv", append([]string{"--bounding-set=-all", "--inh-caps=-all"}, cmd.Args...)...)
+		}
+		p := child.Start(t, cmd)
+		if line := p.ErrLine(); !strings.Contains(line, "group conch") || strings.Contains(line, "Waiting") != strings.Contains(flags, "--wait") {
+			t.Errorf("with %q, the command says %q", flags, line)
+		}
+		return p
+	}
+	for _, hold := range []string{"", "--lease 5m", "--owner build"} {
+		start(hold).Exits(exit.NoPeer)
+		start(hold + " --wait 6h").Kill()
+	}
+}
