@@ -8,13 +8,17 @@
 // is linearizable. All peers also come for a job in each period, which must never run twice, or not
 // at all, in silence.
 //
-//	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos -v              two minutes, with a report
-//	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos -v -timeout 0  fifty minutes
+//	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos -v              three minutes, with a report
+//	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos -v -timeout 0  over an hour
 //	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos/gossip -seed 7  one of list, gossip, tls and invited
 //	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos/jobs -v        jobs under full disks and long partitions
 //	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos/voters -v -timeout 0  while the voters and the TTL change
 //
 // The run "invited" makes its cluster as conch init and conch join do, and leaves the voters to it.
+//
+// The run "crontab" starts the README's crontab line on three machines, for many jobs and every minute,
+// with outages of up to 40 s. No period may be missed, and no run may be killed or repeated unless its
+// machine has crashed. The deep level has 504 periods. $CONCH_BINARY selects another build of conch.
 //
 // The seed decides the number of peers and the order and details of the faults.
 // The moments at which messages meet are the machine's, so a seed repeats a

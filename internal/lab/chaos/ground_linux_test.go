@@ -184,10 +184,13 @@ func (g *ground) addr(i int) string { return fmt.Sprintf("%s:%d", g.host(i), por
 
 // command returns a command of this binary at a peer's place. Its process ends
 // with this one.
-func (g *ground) command(name string) *exec.Cmd {
-	cmd := exec.Command(os.Args[0])
+func (g *ground) command(name string) *exec.Cmd { return g.program(name, os.Args[0]) }
+
+// program is command for any program.
+func (g *ground) program(name string, args ...string) *exec.Cmd {
+	cmd := exec.Command(args[0], args[1:]...)
 	if g.cuts {
-		cmd = exec.Command("ip", "netns", "exec", g.space(name), os.Args[0]) // it becomes what it executes
+		cmd = exec.Command("ip", append([]string{"netns", "exec", g.space(name)}, args...)...) // it becomes what it executes
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	return cmd
