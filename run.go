@@ -33,6 +33,7 @@ const (
 type run struct {
 	memo.Start
 	began      time.Time // by this machine's clock, while At is by the cluster's
+	asked      time.Time // when the caller asked for the lock
 	warnings   []string
 	patience   time.Duration // with disks that refuse its records
 	unfinished bool
@@ -41,8 +42,8 @@ type run struct {
 	completed  atomic.Bool
 }
 
-func newRun(o *settings) *run {
-	r := &run{tries: o.Try, outlasts: o.lease != nil}
+func newRun(o *settings, asked time.Time) *run {
+	r := &run{asked: asked, tries: o.Try, outlasts: o.lease != nil}
 	r.Run = memo.Run{Key: o.key, By: o.Label, Program: o.program}
 	r.Schedule, r.Started, r.Grace = o.schedule, o.started, DefaultGrace
 	r.Rerun, r.Force = o.rerun, o.force
@@ -66,14 +67,15 @@ func newRun(o *settings) *run {
 
 // acquireForRun acquires a lock for a run that is still to be done.
 func (m *Mutex) acquireForRun(ctx context.Context, o settings) (*Hold, error) {
+	asked := time.Now()
 	if o.started.IsZero() { // A caller that waits into the next period must not repeat what was done in its own.
-		o.started = time.Now()
+		o.started = asked
 	}
 	o.warn = oneAtATime(o.warner(m.name)) // A long lease warns from another goroutine.
 	for {
 		h := &Hold{mutex: m}
 		inner, err := m.take(ctx, &o, func(ctx context.Context, inner locker.Hold) error {
-			h.inner, h.run = inner, newRun(&o)
+			h.inner, h.run = inner, newRun(&o, asked)
 			return h.reporting(ctx, &o, h.undone)
 		})
 		if h.run != nil { // An outage can make take check many times. Only the last check counts.
@@ -176,7 +178,7 @@ func (h *Hold) begin(ctx context.Context) error {
 	if r == nil {
 		return nil
 	}
-	patience := r.patience
+	patience := reservation.PatienceLeft(r.patience, time.Since(r.asked))
 	if r.tries && r.outlasts {
 		patience = 0
 		var cancel context.CancelFunc

@@ -69,6 +69,14 @@ def test_patience_ends(one, proxy, name, monkeypatch, method):
     with pytest.raises(conch.ConchError, match="no room"), one.lock(name, once="k", lease=HOUR):
         pass
     assert len(proxy.seen(method)) > 1
+    assert len({call.fields["token"] for call in proxy.seen("Begin")}) <= 1  # one attempt
+
+
+def test_a_start_that_has_waited_keeps_its_attempt(one, proxy, name, monkeypatch):
+    monkeypatch.setattr(_patience, "SHORT_OUTAGE", 1)
+    proxy.once("Acquire", lambda call: (proxy.closing.wait(1), call.forward())[1])
+    proxy.once("Reserve", refuse)
+    one.lock(name, once="k", attempts=1, lease=HOUR).release()
 
 
 def test_tries_and_other_holds_have_no_patience(one, proxy, name):

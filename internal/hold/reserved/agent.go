@@ -125,10 +125,10 @@ func (o Owner) remove(ctx context.Context) (had bool, err error) {
 	return had, err
 }
 
-// removeWithin is remove for a caller without a context. It tries again while a peer or the disks are
+// removeWithin is remove with a time limit. It tries again while a peer or the disks are
 // full, and for reservation.CloseTime after Close.
-func (o Owner) removeWithin(limit time.Duration) (had bool, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+func (o Owner) removeWithin(ctx context.Context, limit time.Duration) (had bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	ctx, stop := backoff.Linger(ctx, o.closed, reservation.CloseTime)
 	defer stop()
@@ -148,7 +148,7 @@ func (o Owner) removeWithin(limit time.Duration) (had bool, err error) {
 // missing may still turn up.
 func (o Owner) takeBack(patience time.Duration, refused bool) {
 	settled := func(had bool, err error) bool { return err == nil && (had || !refused) }
-	if settled(o.removeWithin(reservation.CloseTime)) {
+	if settled(o.removeWithin(context.Background(), reservation.CloseTime)) {
 		return
 	}
 	o.holds.Go(func() {

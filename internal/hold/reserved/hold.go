@@ -33,6 +33,7 @@ type hold struct {
 	owner    Owner
 	terms    Lease
 	token    algo.Token
+	refused  bool                  // The voters have refused a write of begin.
 	obstacle atomic.Pointer[error] // why the latest renewal has failed
 	released atomic.Bool
 	removed  chan struct{}                 // closed when Release has removed the reservation, or no longer waits for that
@@ -68,7 +69,7 @@ func (a *Agent) Lock(ctx context.Context, lock string, r locker.Request, terms L
 	}
 	if h.token != 0 { // A write that has failed may have been stored.
 		_ = h.Drop(err) // The caller has never seen the hold.
-		h.owner.takeBack(patience, errors.Is(err, fault.ErrNotesFull))
+		h.owner.takeBack(patience, h.refused)
 	}
 	return nil, err
 }
@@ -86,6 +87,7 @@ func (h *hold) begin(ctx context.Context, r locker.Request) error {
 			}
 			h.token = v.Token()
 			sent, err = h.write(ctx, v, reservation.Begin)
+			h.refused = h.refused || errors.Is(err, fault.ErrNotesFull)
 			return err
 		})
 		if err != nil {
@@ -242,10 +244,12 @@ func (h *hold) Release() error {
 	}
 	defer close(h.removed)
 	var had bool
+	ctx, cancel := context.WithCancel(context.Background())
 	removal := make(chan error, 1)
 	h.owner.background(func() {
+		defer cancel()
 		var err error
-		had, err = h.owner.removeWithin(max(h.terms.Length, reservation.ReleaseTime))
+		had, err = h.owner.removeWithin(ctx, max(h.terms.Length, reservation.ReleaseTime))
 		removal <- err
 	})
 	select {
@@ -256,6 +260,8 @@ func (h *hold) Release() error {
 			return cmp.Or(earlier, fault.Lost("%w", fault.ErrNotReserved))
 		}
 	case <-time.After(reservation.ReleaseTime):
+		stop := context.AfterFunc(h.owner.closed, cancel) // A program that exits now has waited long enough.
+		context.AfterFunc(ctx, func() { stop() })
 		h.warnUnreleased()
 	}
 	return earlier

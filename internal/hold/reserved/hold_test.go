@@ -21,6 +21,7 @@ type store struct {
 	Source
 	write    func(reservation.Change) error
 	refusals int // of the next visits
+	misses   int // next visits that find no reservation
 }
 
 func (*store) AllowReservations(context.Context, string, time.Duration, bool) error { return nil }
@@ -29,6 +30,10 @@ func (s *store) Acquire(ctx context.Context, _ string, _ locker.Request) (locker
 	if s.refusals > 0 {
 		s.refusals--
 		return nil, fault.ErrTooMany
+	}
+	if s.misses > 0 {
+		s.misses--
+		return nil, fault.ErrNotReserved
 	}
 	return visit{store: s}, context.Cause(ctx)
 }
@@ -271,7 +276,7 @@ func TestUnreadWarningsDelayNothing(t *testing.T) {
 }
 
 func TestRemovalEndsWithTheLeaseOrClose(t *testing.T) {
-	for closeAt, want := range map[time.Duration]time.Duration{2 * length: length, length / 2: length/2 + reservation.CloseTime} {
+	for closeAt, want := range map[time.Duration]time.Duration{2 * length: length, length / 2: length / 2} {
 		synctest.Test(t, func(t *testing.T) {
 			start, last := time.Now(), time.Duration(0)
 			h, err := lock(t, func(c reservation.Change) error {
@@ -289,4 +294,23 @@ func TestRemovalEndsWithTheLeaseOrClose(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The disks refuse the reservation, the next attempt times out, and then the reservation turns up.
+func TestRefusedBeginIsTakenBackLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answers := []error{fault.ErrNotesFull, context.DeadlineExceeded, nil}
+		var a *Agent
+		a = newAgent(t, func(reservation.Change) (err error) {
+			if err, answers = answers[0], answers[1:]; len(answers) == 1 {
+				a.from.(*store).misses = 3
+			}
+			return err
+		})
+		_, err := a.Lock(t.Context(), "x", locker.Request{}, terms)
+		<-time.After(length)
+		if synctest.Wait(); err == nil || len(answers) > 0 {
+			t.Errorf("Lock returns %v, and %d writes are missing", err, len(answers))
+		}
+	})
 }

@@ -8,6 +8,8 @@ const (
 	// ShortOutage covers the restart of a peer. It ends before cron's next minute, so that starts do
 	// not pile up.
 	ShortOutage = 45 * time.Second
+	// minPatience is what a start that has waited still gets.
+	minPatience = 10 * time.Second
 	// StopTime is how long a job that was told to stop still waits to record its result.
 	StopTime = 15 * time.Second
 	// ReleaseTime is how long Unlock waits for the removal of a long lease.
@@ -21,6 +23,12 @@ const (
 // Patience returns how long a holder with a long lease waits for an absent peer, or for disks that
 // refuse a write. It is 0 without a lease.
 func Patience(lease time.Duration) time.Duration { return min(lease, ShortOutage) }
+
+// PatienceLeft returns how long a start that has the lock waits to be recorded. If each start in a queue
+// kept the lock for its whole patience, a full store would make them pile up.
+func PatienceLeft(patience, waited time.Duration) time.Duration {
+	return max(patience-waited, min(patience, minPatience))
+}
 
 // WarnAfter returns how long a renewal may take before the holder is warned.
 func WarnAfter(lease time.Duration) time.Duration { return min(lease/5, time.Minute) }

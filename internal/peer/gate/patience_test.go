@@ -74,6 +74,18 @@ func TestPatienceWithDisksEnds(t *testing.T) {
 	})
 }
 
+func TestLateStartKeepsTheLockOnlyBriefly(t *testing.T) {
+	run(t, func(c cluster) {
+		job := c.at("d").With(conch.WithLease(time.Hour), conch.Once("key"))
+		first := c.lock(job)
+		time.AfterFunc(time.Minute, func() { _ = first.Unlock() })
+		// The warning about the first run comes between the reservation and the record of the start.
+		_, err := job.Lock(c.within(2*time.Minute), conch.WithWarnings(func(string) { c.refuseWrites(12 * time.Second) }))
+		c.want(err, conch.ErrNotesFull)
+		c.lock(job, conch.Once("next"), conch.WithWarnings(func(string) {}))
+	})
+}
+
 func TestRepeatedStartWarnsOnce(t *testing.T) {
 	run(t, func(c cluster) {
 		job, warnings := c.at("d").With(conch.WithLease(time.Hour), conch.Once("key")), 0

@@ -140,7 +140,7 @@ def is_locked_out(addr: str) -> bool:
         read_text(ADDR_FILE)
     except PermissionError:
         home = _default_dir()
-        return addr == UNIX + _own_socket() and not (home and _is_settled(home))
+        return not (home and _is_settled(home)) and addr == UNIX + _own_socket()
     except (OSError, ValueError):
         pass
     return False

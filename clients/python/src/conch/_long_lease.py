@@ -19,7 +19,7 @@ from ._link import Message
 from ._loop import spawn, urgently
 from ._memo import BaseMemo, Memo
 from ._owner import BEGIN, RENEW, Owner, call_time, new_name
-from ._patience import CLOSE_TIME, RELEASE_TIME, WARN_TIME, Patience, is_refused, warn_after
+from ._patience import CLOSE_TIME, RELEASE_TIME, WARN_TIME, Patience, warn_after
 from ._tenure import CLOSED, RELEASED, Tenure
 from ._waiting import within
 
@@ -36,15 +36,14 @@ async def take(
     await allow_reservations(client, want["lock"], length, end)
     owner = Owner(client, want["lock"], new_name(), want["label"])
     patience = Patience(length)
-    # A refused Begin may be stored later. Repeated in the same visit, it uses no second attempt.
-    # But starts that have waited for each other must not each keep the lock for their patience.
-    stay = min(end, now() + patience.length)
+    # A refused Begin may be stored later. Each new visit would then use up an attempt of the job.
+    insist = patience.insist_in_visit
 
     async def begin(visit: Tenure) -> LongLease:
         if run:
-            await patience.insist(stay, lambda: run.begin(visit.memo, visit.token, end))
+            await insist(end, lambda: run.begin(visit.memo, visit.token, end))
         client.leases[owner.key] = None  # Even a write that fails may be stored.
-        sent = await patience.insist(stay, lambda: owner.write(visit, BEGIN, length, end))
+        sent = await insist(end, lambda: owner.write(visit, BEGIN, length, end))
         return LongLease(owner, visit, length, sent)
 
     try:
@@ -57,25 +56,36 @@ async def take(
                 return hold
     except BaseException as error:
         if owner.key in client.leases:
-            removal = spawn(_remove(owner, patience.length, is_refused(error)))
-            waiting = urgently(asyncio.wait([removal], timeout=CLOSE_TIME))
+            removal = urgently(_take_back(owner, patience))
             if isinstance(error, ConchError):
-                await waiting
+                await removal
         raise
 
 
-async def _remove(owner: Owner, limit: float, refused: bool = False) -> bool | None:
-    """Remove a reservation, and report whether the owner had it. Return None after a failure.
+async def _take_back(owner: Owner, patience: Patience) -> None:
+    """Remove what a failed start may have stored, if need be in the background.
 
-    If the voters have refused the reservation, they may still store it once their disks work.
+    A voter stores a refused write once its disk works again, so a reservation may turn up late.
     """
-    had, end, pauses = None, now() + limit, backoff(2.0)
-    with contextlib.suppress(ConchError):
-        while now() < end:
-            had = await within(end - now(), owner.remove(math.inf, patient=True))
-            if had or not refused:
-                break
+
+    async def settle(limit: float) -> bool:
+        had = await _remove(owner, limit)
+        return had is not None and (had or not patience.was_refused())
+
+    async def go_on() -> None:
+        end, pauses = now() + patience.length, backoff(2.0)
+        while now() < end and not owner.client.closing and not await settle(end - now()):
             await asyncio.sleep(next(pauses))
+
+    if not await settle(CLOSE_TIME):
+        spawn(go_on())
+
+
+async def _remove(owner: Owner, limit: float) -> bool | None:
+    """Remove a reservation, and report whether the owner had it. Return None after a failure."""
+    had = None
+    with contextlib.suppress(ConchError):
+        had = await within(limit, owner.remove(math.inf, patient=True))
     if not owner.client.closing:  # Otherwise close_client tries again.
         owner.client.leases.pop(owner.key, None)
     return had
@@ -215,8 +225,7 @@ class LongLease(Held):
         await asyncio.wait([removal], timeout=RELEASE_TIME)
         had = removal.result() if removal.done() else None
         if had is None and not client.closing:
-            if owner.key in client.leases:
-                client.leases[owner.key] = None  # So close_client does not warn again.
+            client.leases.pop(owner.key, None)  # A program that closes now has waited long enough.
             if now() < self.lease.deadline:
                 await _warn_unreleased(client, self.lock)
         gone = had is False
