@@ -88,7 +88,7 @@ func TestChaos(t *testing.T) {
 	t.Run("invited", func(t *testing.T) {
 		(&arena{t: t, invited: true}).run(longtest.Rounds(0, 25*time.Second, time.Minute))
 	})
-	t.Run("crontab", func(t *testing.T) { runCrontab(t, longtest.Pick(0, 6, 42), longtest.Rounds(0, 1, 12)) })
+	t.Run("crontab", func(t *testing.T) { runCrontab(t, longtest.Pick(0, 6, 36), longtest.Rounds(0, 1, 14)) })
 	if longtest.Deep() {
 		minute := time.Duration(longtest.Effort()) * time.Minute
 		t.Run("voters", func(t *testing.T) { (&arena{t: t, managed: true}).run(minute) })

@@ -143,17 +143,21 @@ func (s *cronSite) await(what string, limit time.Duration, done func() bool) {
 func (s *cronSite) shell(machine int, line string, env ...string) *child.Process {
 	state := filepath.Join(s.dir, s.names[machine])
 	cmd := s.program(s.names[machine], "sh", "-c", "exec "+line)
+	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Setsid = false, true // as under cron; Linux shares the CPU by sessions
 	cmd.Dir, cmd.Stdin = s.dir, strings.NewReader("")
 	cmd.Env = []string{"PATH=" + s.dir + ":/usr/bin:/bin", "HOME=" + s.dir, "DIR=" + state, "CONCH_ADDR=unix:" + state + "/conch.sock"}
 	return child.Start(s.t, cmd, env...)
 }
 
-// fire starts every job on every machine. The first job ends at once, and each further one works longer.
+// fire starts every job on every machine. Most jobs are short, and every sixth works for seconds.
 func (s *cronSite) fire(line string, jobs int, minute time.Time) {
 	for j := range jobs {
-		job := fmt.Sprint("report-", j)
+		job, seconds := fmt.Sprint("report-", j), float64(j%6)/10
+		if j%6 == 5 {
+			seconds = float64(j) / 2
+		}
 		for _, machine := range s.random.Perm(len(s.peers)) {
-			p := s.shell(machine, line, "JOB="+job, fmt.Sprintf("WORK_TIME=%.1f", float64(j)/3))
+			p := s.shell(machine, line, "JOB="+job, fmt.Sprintf("WORK_TIME=%.1f", seconds))
 			s.starts = append(s.starts, &cronStart{Process: p, period: job + minute.Format(" at 15:04"), machine: machine})
 		}
 	}

@@ -80,8 +80,14 @@ func (s *cronSite) limitFiles(peers []*child.Process, size uint64) {
 	}
 }
 
+// crashMachine prefers a machine on which a job runs.
 func (s *cronSite) crashMachine() {
 	machine := s.random.IntN(len(s.peers))
+	for _, c := range s.starts {
+		if c.Out.String() == "begins\n" {
+			machine = c.machine
+		}
+	}
 	s.peers[machine].Kill()
 	for _, c := range s.starts {
 		if c.machine == machine && !c.Ended() {
