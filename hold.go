@@ -162,8 +162,8 @@ func detachments(ctx context.Context) int {
 // MaxNote is the maximum length of a note, in bytes.
 const MaxNote = 4096
 
-// Note returns the note that a holder has left with the lock, or nil if there is none. No
-// later holder sees an older note.
+// Note returns the note that a holder has left with the lock, or nil if there is none. The note
+// is that of the last successful write, or of a later write that has failed; see SetNote.
 //
 // Note waits until a majority of the voters has confirmed the note, which usually is the
 // case already. If ctx ends first, the error names the peers that it was waiting for.
@@ -180,7 +180,8 @@ func (h *Hold) Note(ctx context.Context) ([]byte, error) {
 //
 // After SetNote has returned nil, every later holder sees this note or a newer one, even if
 // this peer dies: a majority of the voters has stored it, on disk if they have directories.
-// After an error, later holders may see this note or the one before. SetNote fails if the
+// After an error, readers may see this note or not, and may disagree, until the next successful
+// write to the lock. To rely on such a note, write it again. SetNote fails if the
 // hold has ended, if a voter runs a version of Conch without notes, and if all notes
 // together take more than 64 MiB.
 func (h *Hold) SetNote(ctx context.Context, note []byte) error {
