@@ -72,7 +72,7 @@ func (o *order) overtaken(m *memo.Memo, now time.Time) bool {
 func (o *order) isEarlier(m *memo.Memo) bool {
 	switch p := m.StoredPause(); {
 	case !o.known: // The voters were out of reach, so only the clocks can tell.
-		return p.Before(m.ClusterTime(o.began))
+		return p.Before(m.ClusterTime(o.began).Add(noteTime))
 	case !slices.Contains(o.pausers, p.By):
 		return p == o.found
 	case p.By == o.found.By && !o.blocked: // That waiter has stored its pause, and can only repeat it.
