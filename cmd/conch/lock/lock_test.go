@@ -20,6 +20,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -83,13 +84,17 @@ func TestLockNotAcquired(t *testing.T) {
 	t.Parallel()
 	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
 		holder, in := conchtest.Holding(t, at.Addr, at.Args("x")[1:]...)
+		shown := ") at peer a for "
+		if at.Kind == holdkind.Lease {
+			shown = "; reserved for another "
+		}
 		for _, flags := range [][]string{{"--try"}, {"-n"}, {"-w", "0.05"}, {"--wait", "0"}, {"--wait", "50ms"}, {"--wait", "50ms", "--code-not-acquired", "5"}} {
 			r := at.Lock(append(append([]string{"x"}, flags...), "--", "echo", "never")...)
 			want := exit.NotAcquired
 			if len(flags) == 4 {
 				want = 5
 			}
-			if code := r.Wait(); code != want || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "not acquired") || !strings.Contains(r.Err.String(), ") at peer a for ") || !strings.Contains(r.Err.String(), "process") {
+			if code := r.Wait(); code != want || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "not acquired") || !strings.Contains(r.Err.String(), shown) || !strings.Contains(r.Err.String(), "process") {
 				t.Errorf("%v: exit %d, stdout %q, stderr %q", flags, code, r.Out.String(), r.Err.String())
 			}
 		}
