@@ -3,6 +3,7 @@ package apitest
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch/conchtest"
@@ -56,6 +57,7 @@ func TestRemovalFreesAllRoom(t *testing.T) {
 func roomUsed(c *conchtest.Cluster) (used int64) {
 	c.Settle()
 	time.Sleep(15 * time.Second)
+	synctest.Wait()
 	for _, p := range c.Peers() {
 		used += p.Status().Store.Used
 	}

@@ -24,6 +24,7 @@ func wantSkip(t *testing.T, m *conch.Mutex, key string, want error) {
 	t.Helper()
 	m = m.With(conch.Once(key))
 	_, locked := m.Lock(t.Context())
+	synctest.Wait() // A peer that has just turned a caller away may take a visit, which a try would meet.
 	_, tried := m.TryLock(t.Context())
 	_, all := conch.LockAll(t.Context(), m)
 	for _, err := range []error{locked, tried, all} {

@@ -146,7 +146,7 @@ def test_prune(kind, one, name):
     assert one.prune(name, jobs=True, older_than=0).removed == 1
     succeed(one, f"{name}-job", once="k")
     for wrong in {}, {"jobs": True}, {"notes": True, "older_than": 1}:
-        with pytest.raises(ValueError, match="either"):
+        with pytest.raises(ValueError, match="or jobs=True and older_than"):
             one.prune(name, **wrong)
 
 
