@@ -62,7 +62,11 @@ func (j *Job) Advice(now time.Time) Advice {
 	case j.ExhaustedKeys > 0 && (j.Running == nil || j.Running.Key != j.ExhaustedKey):
 		return j.rerunAdvice(now, j.keySteps())
 	case j.State.Alarming() && j.Running != nil:
-		return Advice{What: fmt.Sprintf("%s It has been running again on %s for %s.", j.trouble(now), j.Running.Host(), age.Format(j.Running.Took))}
+		a := Advice{What: fmt.Sprintf("%s It has been running again on %s for %s.", j.trouble(now), j.Running.Host(), age.Format(j.Running.Took))}
+		if j.Overdue { // A run that has begun late never counts as hung.
+			a.Steps = []Action{j.endRun("If that run hangs", "it hangs")}
+		}
+		return a
 	case j.State == JobFailed:
 		return j.rerunAdvice(now, j.rerunSteps("To run it again"))
 	case j.State == JobOverdue:

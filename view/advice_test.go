@@ -58,6 +58,7 @@ func TestAdviceEndsOnlyOneHold(t *testing.T) {
 		"Other starts wait":                      {State: view.JobFailed, Failing: true, Failure: new(view.Failure), Reservation: r},
 		"has not renewed its lease for 1m":       {State: view.JobUnknown, Unknown: run, Token: 7, Reservation: r},
 		"may still be running on web1":           {State: view.JobPaused, Pause: new(view.Pause), Unknown: run, Token: 7},
+		"running again on web1":                  {State: view.JobOverdue, Overdue: true, Running: run, Token: 7},
 		"still running on web1":                  {State: view.JobPaused, Pause: new(view.Pause), Running: run, Token: 7},
 	} {
 		j.Name = "x"

@@ -36,7 +36,7 @@ func (s Status) CanStop() Stop {
 		cutOff := brokenLink || len(h.Voters)-down < needed
 		return Stop{
 			Unknown: cutOff && voting+down >= needed,
-			Reason:  fmt.Sprintf("locks need %d of the %d voters, but for this peer %s", needed, len(h.Voters), words.List(absent)),
+			Reason:  fmt.Sprintf("locks need %d of the %d voters, but %s", needed, len(h.Voters), words.List(absent)),
 		}
 	case !h.Majority:
 		return Stop{Reason: h.Reason}

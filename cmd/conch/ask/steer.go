@@ -111,12 +111,10 @@ func (o *steerOptions) runAsk(cmd *cobra.Command, c *client.Client) error {
 }
 
 func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
-	h, err := exit.Within(cmd.Context(), func(ctx context.Context) (view.Holder, error) {
-		if o.token == 0 {
-			exit.Ignored(cmd, "if it is 0: the current hold is ended, whatever its token", "token")
-		}
-		return c.ForceUnlock(ctx, o.lock, conch.Force{Token: conch.Token(o.token), Now: o.now}, o.request)
-	})
+	if o.token == 0 {
+		exit.Ignored(cmd, "if it is 0: the current hold is ended, whatever its token", "token")
+	}
+	h, err := o.forceUnlock(cmd.Context(), c)
 	if err != nil {
 		return steered(c, err)
 	}
@@ -142,6 +140,21 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "%s: ending the hold of %s at peer %s, with token %d. %s is free %s.\n", o.lock, cmp.Or(h.Label, "a client"), h.Peer, h.Token, what, when)
 	return nil
+}
+
+// forceUnlock makes the call. A reservation cannot change until the lease of a killed step has ended, so a
+// peer that answers other calls and has a majority gets that much more time.
+func (o *steerOptions) forceUnlock(ctx context.Context, c *client.Client) (view.Holder, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	limit := time.AfterFunc(exit.AnswerTime, func() { cancel(exit.ErrStopped) })
+	defer limit.Stop()
+	defer time.AfterFunc(time.Second, func() {
+		if s, err := c.Status(ctx); err == nil && s.Health.Majority {
+			limit.Reset(2*s.TTL + exit.AnswerTime)
+		}
+	}).Stop()
+	return c.ForceUnlock(ctx, o.lock, conch.Force{Token: conch.Token(o.token), Now: o.now}, o.request)
 }
 
 // endedReservation says what conch unlock has done to a reserved lock.
