@@ -162,6 +162,11 @@ func TestReservation(t *testing.T) {
 	o.hold("web2", "lock", "deploy", "the migration", "--owner", "build-17")
 	o.says("#locks", "the migration at web2")
 	o.says("#locks", "release 17")
+	o.hold("web2", "lock", "import", "the importer", "--once", "today", "--lease", "5m")
+	o.shell("echo failed | conch hold billing --once today; conch acquire billing --for 1h --owner maintenance")
+	o.says("#jobs", "To run it again, start the job's program directly.")
+	o.says("#jobs", "Its lock is reserved by maintenance")
+	o.says("#jobs", "conch unlock billing --force --token ")
 	o.picture("reservation.png")
 }
 

@@ -72,6 +72,7 @@ export interface Job {
   attempts?: number;
   attempts_used?: number;
   unknown?: Run;
+  reservation?: Reservation;
   exhausted_keys?: number;
 }
 

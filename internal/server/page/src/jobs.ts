@@ -75,6 +75,7 @@ function remarks(job: Job, digest: Digest): string[] {
   return [
     digest.pause ? `Paused ${digest.pause}` : "",
     job.unknown ? "A run gives no sign of life, but may still be going on." : "",
+    job.reservation && !job.running && !job.unknown ? `Its lock is reserved by ${job.reservation.label ?? "a client"}.` : "",
     exhausted || (job.attempts && job.attempts_used ? `${job.attempts_used} of ${count(job.attempts, "attempt")} used.` : ""),
     ...(digest.warnings ?? []),
   ].filter(Boolean);

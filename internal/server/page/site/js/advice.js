@@ -6,7 +6,7 @@ export function advice(remarks, steps) {
 }
 function step({ to, command }) {
     if (command === "") {
-        return h("p", { class: "step" }, h("span", {}, `${to}.`));
+        return h("p", {}, `${to}.`);
     }
     const button = h("button", { type: "button", class: "copy", "aria-label": `Copy ${command}` }, confirmations.get(command) ?? "Copy");
     return h("p", { class: "step" }, h("span", {}, `${to}:`), h("span", { class: "command" }, h("code", {}, command), button));
