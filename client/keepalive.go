@@ -44,12 +44,12 @@ func (s *session) report(ctx context.Context, l *link, wait time.Duration) (*rep
 	c := s.c
 	c.mu.Lock()
 	c.expire()
-	listed, retired := s.listed, s != c.session
+	listed, probe, retired := s.listed, s.probe, s != c.session
 	c.mu.Unlock()
 	if err := s.tellAll(ctx, l); err != nil {
 		return nil, err
 	}
-	r := &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(c.clock()), Listing: listed.GetListing(), Retired: retired}
+	r := &conchv1.KeepAliveRequest{Session: s.id, AskedNs: int64(c.clock()), Listing: listed.GetListing(), Retired: retired, NextProbe: probe + 1}
 	if wait > 0 {
 		r.Wait = durationpb.New(wait)
 	}
@@ -72,6 +72,7 @@ func (s *session) hear(call int, answer *reply) {
 	} else if answer.GetRenewal() == nil {
 		s.listed = answer.KeepAliveResponse
 	}
+	s.probe = max(s.probe, answer.GetProbe())
 	s.heard, s.doubted = max(s.heard, call), false
 	s.follow(answer.GetPeersTtl().AsDuration())
 	e := failover.Event{

@@ -311,3 +311,31 @@ func TestWriteByTokenIsPrompt(t *testing.T) {
 		}
 	})
 }
+
+func TestFrozenStepDoesNotKeepItsReservation(t *testing.T) {
+	for _, c := range []struct{ moved, forced bool }{{}, {moved: true}, {forced: true}, {moved: true, forced: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := conchtest.NewInvited(t, 3)
+			owner := cluster.Peer("c").Mutex("x").Reservation("owner")
+			check(owner.Acquire(t.Context(), time.Hour))
+			step := cluster.Client("a,b", func(c *client.Config) { c.Eager = true })
+			must(step.Mutex("x").Lock(t.Context(), conch.WithOwner("owner")))
+			if c.moved {
+				cluster.Stop("a")
+				<-time.After(ttl)
+			}
+			cluster.CutClient(step)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			var err error
+			if c.forced {
+				_, err = cluster.Peer("c").EndAnyHold(ctx, "x", conch.Request{By: "test", Reason: "frozen"})
+			} else {
+				_, err = owner.Release(ctx)
+			}
+			if err != nil {
+				t.Errorf("%+v: %v", c, err)
+			}
+		})
+	}
+}

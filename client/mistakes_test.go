@@ -43,8 +43,8 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"Unlock gives up when it has found a peer", "TestUnlockAfterFailedRounds", "hold.unlock", "h.c.failure != nil", "true"},
 	{"a lock is taken again after a forced end", "TestForcedBeforeTicket", "hold.prepare", "errors.Is(err, conch.ErrLost) && ", "false && "},
 	{"a client does not say that it has left a session", "TestWriteByTokenAfterMove", "session.report", "s != c.session", "false"},
-	{"an edit succeeds after its holder has left", "TestWriteByTokenOutlastsClient", "../internal/peer/records/Local.Edit", "h.AwaitProgram(ctx)", "nil"},
-	{"a renewal succeeds after its step has left", "TestWriteByTokenOutlastsClient", "../internal/peer/records/Local.Reserve", "h.AwaitProgram(ctx)", "nil"},
+	{"an edit succeeds after its holder has left", "TestWriteByTokenOutlastsClient", "../internal/peer/records/Local.Edit", "h.AwaitProgram(ctx, node.Present)", "nil"},
+	{"a renewal succeeds after its step has left", "TestWriteByTokenOutlastsClient", "../internal/peer/records/Local.Reserve", "h.AwaitProgram(ctx, need)", "nil"},
 	{"an eager hold needs no ticket", "TestEagerHoldOutlivesItsCutOffPeer", "hold.prepare", "return prepared", "return true"},
 }
 

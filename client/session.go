@@ -42,6 +42,7 @@ type session struct {
 	// The client's mutex protects the rest.
 	over        map[farewell]bool
 	listed      *conchv1.KeepAliveResponse // It is the latest answer with a numbered list, or nil.
+	probe       uint64                     // the highest one in an answer to a keep-alive
 	sent, heard int                        // They number the latest keep-alive, and the latest one that was answered.
 	doubted     bool                       // A call has failed since that answer.
 	broken      bool                       // A keep-alive has failed, and the session has no new link yet.

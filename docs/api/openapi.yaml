@@ -1589,6 +1589,10 @@ components:
         retired:
           description: "The program has left this session, and keeps it alive only for holds that cannot move."
           type: boolean
+        nextProbe:
+          description: "One more than the highest probe in an earlier answer of this session, so 1 at first."
+          type: string
+          format: uint64
     KeepAliveResponse:
       type: object
       properties:
@@ -1631,6 +1635,10 @@ components:
         noMajority:
           description: "The peer does not reach a majority of the voters, so it can neither grant nor renew a lock.\nThe session and its requests go on. Prefer another peer, if one answers without this flag.\nOlder peers never set it."
           type: boolean
+        probe:
+          description: "The peer wants to know that the program still uses its holds here. See next_probe."
+          type: string
+          format: uint64
         clientAddrs:
           description: "as in Roll"
           type: array

@@ -91,4 +91,6 @@ type Program struct {
 	// Present returns a channel that is closed when the program is known to have used the hold at this
 	// peer until after the call, or until it has unlocked.
 	Present func() <-chan struct{}
+	// Seen reports whether the program has used the hold at this peer, and has not said that it has left.
+	Seen func() bool
 }

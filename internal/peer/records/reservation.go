@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/view"
 )
@@ -88,14 +89,18 @@ func (c *Cluster) visit(ctx context.Context, lock string, token algo.Token, f fu
 
 // Reserve implements Store.
 func (l Local) Reserve(ctx context.Context, lock string, token algo.Token, change reservation.Change) error {
-	h, err := l.Node.HoldOf(ctx, lock, token)
+	need := node.Present
+	if change.Action == reservation.Close || change.Action == reservation.Remove {
+		need = node.Seen // A frozen step must not prevent these. If one is lost, the lock only stays reserved.
+	}
+	h, err := l.Node.HoldOf(ctx, lock, token, need)
 	if err != nil {
 		return err
 	}
 	if err := h.Reserve(ctx, change); err != nil {
 		return err
 	}
-	return h.AwaitProgram(ctx)
+	return h.AwaitProgram(ctx, need)
 }
 
 // Reservations implements Store.

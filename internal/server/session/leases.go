@@ -57,7 +57,6 @@ type Report struct {
 // KeepAlive renews the leases of all holds. If wait is positive, it first waits at most that long
 // for news of them. The argument listing is the latest Report.Listing that the client has, or 0.
 func (s *Session) KeepAlive(ctx context.Context, wait time.Duration, listing uint64) Report {
-	s.confirmPresence()
 	s.table.countKeepAlive(1)
 	if wait > 0 {
 		s.awaitNews(ctx, wait)
@@ -83,7 +82,6 @@ func (s *Session) leases() (leases []Lease, ended []Ended) {
 			holds = append(holds, r)
 		}
 	}
-	s.sendProbes()
 	s.table.mu.Unlock()
 	leases = make([]Lease, 0, len(holds))
 	now := s.table.cfg.Clock() // Holds that were renewed together get the same length.

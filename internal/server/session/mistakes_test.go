@@ -17,6 +17,7 @@ func TestMistakes(t *testing.T) {
 		{"a group gets its longest lease", "TestListing", "listing.renewal", "l.Length < r.Lengths[group]", "l.Length > r.Lengths[group]"},
 		{"a session that is over takes requests", "TestOverIsOver", "Session.admit", " || s.over(t.cfg.Clock())", ""},
 		{"a line that is late takes requests for ever", "TestLateLine", "Table.overloaded", "g.excess > burst", "false"},
+		{"a late keep-alive confirms a probe", "TestProbeNeedsItsEcho", "Session.ConfirmPresence", " && p.round < next", ""},
 		{"a full peer takes requests", "TestFullPeer", "Session.checkRoom", "t.full() || ", ""},
 		{"a full peer takes the requests at its gate", "TestFullPeer", "Table.serveLine", "t.full()", "false"},
 		{"the peer's lateness counts as silence", "TestLatenessIsNoSilence", "Session.lapses", "s.table.load.lateness()", "0"},

@@ -67,6 +67,7 @@ type request struct {
 	left     algo.Instant // The latest call ended then.
 	changes  changes
 	letGo    bool
+	seen     bool    // A probe has been confirmed.
 	unlocked bool    // See confirmRelease.
 	calls    int     // So many calls are attached.
 	waiting  []*call // These are the calls that still wait for the grant.
@@ -228,7 +229,9 @@ func (s *Session) settle(ctx context.Context, r *request, hold locker.PeerHold, 
 	case r.Move != nil && !s.supersede(r):
 		err = fault.ErrSuperseded
 	default:
-		r.hold = hold
+		if r.hold = hold; r.Move != nil {
+			s.addProbe(r)
+		}
 		s.arm(s.lapses(r), now)
 	}
 	if r.err = err; err != nil {

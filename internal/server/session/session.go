@@ -43,7 +43,8 @@ type Session struct {
 	asked    int64        // It is the latest reading of the client's clock.
 	got      algo.Instant // That reading arrived then.
 	unwatch  context.CancelCauseFunc
-	retired  bool // See Retire.
+	retired  bool   // The client has left the session, so any hold with a ticket may have moved.
+	round    uint64 // of the latest probes that were sent
 	ended    bool
 }
 

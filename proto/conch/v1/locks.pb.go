@@ -388,7 +388,9 @@ type KeepAliveRequest struct {
 	// The program has kept the leases of the answer with this listing, and understands renewal.
 	Listing uint64 `protobuf:"varint,4,opt,name=listing,proto3" json:"listing,omitempty"`
 	// The program has left this session, and keeps it alive only for holds that cannot move.
-	Retired       bool `protobuf:"varint,5,opt,name=retired,proto3" json:"retired,omitempty"`
+	Retired bool `protobuf:"varint,5,opt,name=retired,proto3" json:"retired,omitempty"`
+	// One more than the highest probe in an earlier answer of this session, so 1 at first.
+	NextProbe     uint64 `protobuf:"varint,6,opt,name=next_probe,json=nextProbe,proto3" json:"next_probe,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -458,6 +460,13 @@ func (x *KeepAliveRequest) GetRetired() bool {
 	return false
 }
 
+func (x *KeepAliveRequest) GetNextProbe() uint64 {
+	if x != nil {
+		return x.NextProbe
+	}
+	return 0
+}
+
 type KeepAliveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What the session holds, unless renewal is set. A lock that is not among them is not held
@@ -480,7 +489,9 @@ type KeepAliveResponse struct {
 	// The peer does not reach a majority of the voters, so it can neither grant nor renew a lock.
 	// The session and its requests go on. Prefer another peer, if one answers without this flag.
 	// Older peers never set it.
-	NoMajority    bool     `protobuf:"varint,12,opt,name=no_majority,json=noMajority,proto3" json:"no_majority,omitempty"`
+	NoMajority bool `protobuf:"varint,12,opt,name=no_majority,json=noMajority,proto3" json:"no_majority,omitempty"`
+	// The peer wants to know that the program still uses its holds here. See next_probe.
+	Probe         uint64   `protobuf:"varint,13,opt,name=probe,proto3" json:"probe,omitempty"`
 	ClientAddrs   []string `protobuf:"bytes,44,rep,name=client_addrs,json=clientAddrs,proto3" json:"client_addrs,omitempty"` // as in Roll
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -577,6 +588,13 @@ func (x *KeepAliveResponse) GetNoMajority() bool {
 		return x.NoMajority
 	}
 	return false
+}
+
+func (x *KeepAliveResponse) GetProbe() uint64 {
+	if x != nil {
+		return x.Probe
+	}
+	return 0
 }
 
 func (x *KeepAliveResponse) GetClientAddrs() []string {
@@ -3000,13 +3018,15 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\x04roll\x18\x03 \x01(\v2\x0e.conch.v1.RollR\x04roll\x12/\n" +
 	"\x05grace\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05grace\x12\x1f\n" +
 	"\vno_majority\x18\x05 \x01(\bR\n" +
-	"noMajority\"\xaa\x01\n" +
+	"noMajority\"\xc9\x01\n" +
 	"\x10KeepAliveRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x19\n" +
 	"\basked_ns\x18\x02 \x01(\x03R\aaskedNs\x12-\n" +
 	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x18\n" +
 	"\alisting\x18\x04 \x01(\x04R\alisting\x12\x18\n" +
-	"\aretired\x18\x05 \x01(\bR\aretired\"\x92\x03\n" +
+	"\aretired\x18\x05 \x01(\bR\aretired\x12\x1d\n" +
+	"\n" +
+	"next_probe\x18\x06 \x01(\x04R\tnextProbe\"\xa8\x03\n" +
 	"\x11KeepAliveResponse\x12'\n" +
 	"\x06leases\x18\x01 \x03(\v2\x0f.conch.v1.LeaseR\x06leases\x12%\n" +
 	"\x05ended\x18\x02 \x03(\v2\x0f.conch.v1.EndedR\x05ended\x12\x1a\n" +
@@ -3019,7 +3039,8 @@ const file_conch_v1_locks_proto_rawDesc = "" +
 	"\arenewal\x18\x05 \x01(\v2\x11.conch.v1.RenewalR\arenewal\x12/\n" +
 	"\x05grace\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x05grace\x12\x1f\n" +
 	"\vno_majority\x18\f \x01(\bR\n" +
-	"noMajority\x12!\n" +
+	"noMajority\x12\x14\n" +
+	"\x05probe\x18\r \x01(\x04R\x05probe\x12!\n" +
 	"\fclient_addrs\x18, \x03(\tR\vclientAddrs\"Y\n" +
 	"\aRenewal\x12\x19\n" +
 	"\basked_ns\x18\x01 \x01(\x03R\aaskedNs\x123\n" +

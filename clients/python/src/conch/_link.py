@@ -49,6 +49,7 @@ _NEWER_FIELDS = (
     "leads",
     "lost",
     "moves",
+    "nextProbe",
     "now",
     "process",
     "punctual",

@@ -43,6 +43,7 @@ class Session:
         self.moves = "roll" in opened  # The peer knows tickets and keep-alives that wait.
         self._follow(opened.get("roll", {}).get("ttl", opened["ttl"]))
         self.retired = self.closed = False
+        self._probe = 0  # the highest one in an answer to a keep-alive
         self.broken = False  # A keep-alive has failed, and the session has no new link yet.
         self.ended: str | None = None  # The peer has said that it does not know the session.
 
@@ -159,14 +160,16 @@ class Session:
 
     async def keep_alive(self, link: Link, wait: float = 0) -> Message:
         """Send the pending farewells and a keep-alive. The answer lists all leases."""
+        probe = self._probe
         await self._say_farewells(link)
         self._sent += 1
         number, listed = self._sent, self._listed
         fields = {"wait": format_duration(wait) if wait else None, "listing": listed.get("listing")}
-        fields["retired"] = self.retired
+        fields.update(retired=self.retired, nextProbe=probe + 1)
         answer = await link.call(
             "Locks/KeepAlive", None, session=self.id, askedNs=now_ns(), **fields
         )
+        self._probe = max(self._probe, int(answer.get("probe", 0)))
         if renewal := answer.get("renewal"):
             asked, lengths = renewal["askedNs"], renewal["lengths"]
             answer["leases"] = [
