@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,6 +73,7 @@ func (p *Peer) ReserveInStep(ctx context.Context, lock string, step algo.Token, 
 	if h == nil || h.IsReservation() || algo.Token(h.Token) != step {
 		return fault.Errorf(fault.ErrNotHeld, "no step runs with token %d", step)
 	}
+	c.By = cmp.Or(c.By, p.label)
 	return p.Records.Reserve(ctx, lock, *h, c)
 }
 
@@ -96,9 +98,9 @@ func (a audited) steerReserved(ctx context.Context, lock string, h view.Holder, 
 	meansHolder := d.Token == 0 || uint64(d.Token) == h.Token
 	d.Token = algo.Token(r.Token)
 	change := reservation.Change{Action: reservation.Close, Selector: reservation.Selector{Token: d.Token}, Ended: d.Forced()}
-	done := "the reservation is closed"
+	done := "closed"
 	if d.Now {
-		change.Action, done, r.Until = reservation.Remove, "the reservation is removed at once", time.Now()
+		change.Action, done, r.Until = reservation.Remove, "removed", time.Now()
 	}
 	err := a.records.Reserve(ctx, lock, h, change)
 	if !h.IsReservation() && fault.IsAnswer(ctx, err, fault.ErrNotHeld) { // The step has ended since the view.
@@ -113,11 +115,11 @@ func (a audited) steerReserved(ctx context.Context, lock string, h view.Holder, 
 	} else if err != nil {
 		return h, err
 	}
-	logged := a.audit.End(done, ending(lock, d))
+	logged := a.audit.EndReservation(done, ending(lock, d))
 	if h.IsReservation() {
 		h.Deadline = r.Until
 	} else if _, err := a.Tell(ctx, h, lock, d); err != nil {
-		return h, fmt.Errorf("%s, but its step may still run: %v", done, err)
+		return h, fmt.Errorf("the reservation is %s, but its step may still run: %v", done, err)
 	}
 	h.Reservation, h.Ended, r.Ended = &r, change.Ended, change.Ended
 	return h, logged

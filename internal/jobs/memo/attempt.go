@@ -238,6 +238,22 @@ func (m *Memo) Fail(token algo.Token, now time.Time, exitCode int, why string) e
 	return nil
 }
 
+const noResult = "it left no result: "
+
+// Interrupt records why the run that a hold has begun will leave no result, and reports whether that has
+// changed m. The run stays begun, so the next one still learns that it was unfinished. The text takes
+// the place of the padding.
+func (m *Memo) Interrupt(token algo.Token, why string) bool {
+	if _, ok := m.Begun(token); !ok || why == "" || m.kept.GetBegun().GetError() != "" {
+		return false
+	}
+	before := m.size()
+	m.kept.Begun.Error = shown(noResult+why, maxError)
+	m.kept.Padding = m.kept.GetPadding()[min(len(m.kept.GetPadding()), m.size()-before):]
+	m.shrink()
+	return true
+}
+
 // failure returns the begun run as a failure, counted with those before it.
 func (m *Memo) failure(why string) *conchv1.Attempt {
 	a := proto.CloneOf(m.kept.GetBegun())
@@ -251,7 +267,7 @@ func (m *Memo) failure(why string) *conchv1.Attempt {
 // lastFailure returns the latest failure, or nil. A begun run is one unless its hold lasts.
 func (m *Memo) lastFailure(holder algo.Token) *conchv1.Attempt {
 	if a := m.kept.GetBegun(); a.GetRun() != nil && a.GetToken() != uint64(holder) {
-		return m.failure("it left no result: it was killed, lost the lock, or could not reach the voters")
+		return m.failure(cmp.Or(a.GetError(), noResult+"it was killed, lost the lock, or could not reach the voters"))
 	}
 	return m.kept.GetFailed()
 }

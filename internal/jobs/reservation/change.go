@@ -27,6 +27,7 @@ type Change struct {
 	Selector
 	Length time.Duration // of Begin and Renew
 	Ended  string        // See Reservation. It is only set for a forced Close or Remove.
+	By     string        // who asks for a change within a step, for the log
 }
 
 // Check returns what is wrong with a change, or nil.

@@ -56,6 +56,9 @@ func HashOf(name string) Hash {
 // SecretPrefix begins the name of an owner that is never shown.
 const SecretPrefix = "secret-"
 
+// LeasePrefix begins the name of a long lease's owner. Its release is routine, so peers do not log it.
+const LeasePrefix = SecretPrefix + "lease-"
+
 // OwnerName returns the normalized spelling of an owner's name. The error does not quote the name,
 // which may be a secret.
 func OwnerName(typed string) (string, error) {

@@ -57,12 +57,19 @@ type entry struct {
 func (l *Log) entry(what string) entry { return entry{time.Now().UTC(), l.peer, what} }
 
 // End records that the end of a hold was asked for or is about to be done.
-func (l *Log) End(what string, e End) error {
+func (l *Log) End(what string, e End) error { return l.end(what, "a forced unlock was "+what, e) }
+
+// EndReservation records that a forced unlock has "closed" or "removed" a reservation.
+func (l *Log) EndReservation(how string, e End) error {
+	return l.end("reservation "+how, "a forced unlock has "+how+" a reservation", e)
+}
+
+func (l *Log) end(what, sentence string, e End) error {
 	attrs := []any{"lock", e.Lock, "by", e.By, "identity", e.Identity, "reason", e.Reason}
 	if e.Token != 0 {
 		attrs = append(attrs, "token", e.Token)
 	}
-	l.logger.Warn("a forced unlock was "+what, attrs...)
+	l.logger.Warn(sentence, attrs...)
 	return l.write(struct {
 		entry
 		End

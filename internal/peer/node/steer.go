@@ -1,11 +1,13 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -70,6 +72,7 @@ var errUnconfirmed = errors.New("no majority of the voters has confirmed the end
 
 // End is Steer for a demand that ends a hold. It fails if the program may still resume the hold.
 func (n *Node) End(name string, w Demand) (*HoldState, error) {
+	n.interruptRun(name, w)
 	told, over := n.steer(name, w)
 	if over == nil {
 		return told, nil
@@ -81,6 +84,28 @@ func (n *Node) End(name string, w Demand) (*HoldState, error) {
 	case <-time.After(confirmTime):
 	}
 	return nil, errUnconfirmed
+}
+
+// interruptTime is how long interruptRun may delay a forced end. A peer that has passed the demand on
+// waits longer than this and confirmTime together.
+const interruptTime = 250 * time.Millisecond
+
+// interruptRun notes in a job's record who ends its run. The holder cannot do that once its hold has ended.
+func (n *Node) interruptRun(name string, w Demand) {
+	interrupt := func(m *memo.Memo) error {
+		if !m.Interrupt(w.Token, w.Forced()) {
+			return memo.ErrNotBegun
+		}
+		return nil
+	}
+	if known, err := memo.Decode([]byte(n.Look(name).Memo.Text)); err != nil || interrupt(known) != nil {
+		return // Other holds end without a wait for the voters.
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), interruptTime)
+	defer cancel()
+	if h, err := n.HoldOf(ctx, name, w.Token); err == nil {
+		_ = h.Remember(ctx, interrupt) // The run counts as a failure in any case.
+	}
 }
 
 // steer implements Steer. If it revokes a ticket, it also returns the channel carried.over.

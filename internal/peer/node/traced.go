@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"encoding/hex"
+	"strings"
 
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/trace"
@@ -48,6 +49,23 @@ func (h *Hold) recordChange(c reservation.Change, written *reservation.Reservati
 	defer n.unlock()
 	if !n.ended {
 		n.record(e)
+	}
+}
+
+// logRemoval tells an operator why a reserved lock has become free. These are warnings, because a member
+// logs nothing below that by default. The audit log reports a forced removal.
+func (h *Hold) logRemoval(c reservation.Change, r *reservation.Reservation) {
+	warn := func(text string, attrs ...any) {
+		h.node.cfg.Logger.Warn(text, append([]any{"lock", h.name, "token", uint64(r.Token), "holder", r.Label}, attrs...)...)
+	}
+	switch {
+	case c.Nonce != 0:
+		warn("a reservation has expired", "length", r.Length)
+	case c.Ended != "", strings.HasPrefix(c.Owner, reservation.LeasePrefix):
+	case h.claim().Visits():
+		warn("a reservation was released", "by", h.about.Label, "identity", h.claim().Client)
+	default:
+		warn("a reservation was released during a step", "by", c.By)
 	}
 }
 

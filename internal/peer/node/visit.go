@@ -92,6 +92,7 @@ func (h *Hold) Reserve(ctx context.Context, c reservation.Change) error {
 	if h.recordChange(c, written); !c.Removes(written) {
 		return nil
 	}
+	h.logRemoval(c, written)
 	return h.Remember(ctx, func(m *memo.Memo) error {
 		m.Reservation = nil
 		return nil
@@ -123,6 +124,9 @@ func (h *Hold) writeReservation(ctx context.Context, c reservation.Change) (writ
 			Claim: h.claim(), Token: h.token, Label: h.about.Label, Peer: h.node.self, Now: now, Random: rand.Uint64(),
 		})
 		m.Reservation = written
+		if c.Selects(written) {
+			m.Interrupt(written.Token, c.Ended)
+		}
 		return err
 	})
 	return written, err

@@ -20,7 +20,7 @@ func (s recordsServer) Reserve(ctx context.Context, r *wire.ReserveRequest) (*wi
 	err = store.Reserve(ctx, r.GetLock(), algo.Token(r.GetHold()), reservation.Change{
 		Action:   reservation.Action(r.GetAction()),
 		Selector: reservation.Selector{Owner: r.GetOwner(), Token: algo.Token(r.GetToken())},
-		Length:   time.Duration(r.GetLengthNs()), Ended: r.GetEnded(),
+		Length:   time.Duration(r.GetLengthNs()), Ended: r.GetEnded(), By: printable(r.GetBy()),
 	})
 	if err != nil {
 		return &wire.EditResponse{Failure: err.Error(), FailureName: fault.NameOf(err)}, nil
@@ -44,7 +44,7 @@ func (s remoteStore) Reserve(ctx context.Context, lock string, hold algo.Token, 
 	err := s.call(func(c wire.RecordsClient, p *wire.Party) (err error) {
 		answer, err = c.Reserve(ctx, &wire.ReserveRequest{
 			Party: p, Lock: lock, Hold: uint64(hold),
-			Action: uint32(change.Action), Owner: change.Owner, Token: uint64(change.Token), LengthNs: int64(change.Length), Ended: change.Ended,
+			Action: uint32(change.Action), Owner: change.Owner, Token: uint64(change.Token), LengthNs: int64(change.Length), Ended: change.Ended, By: change.By,
 		})
 		return err
 	})

@@ -27,10 +27,15 @@ func decodeClaim(ctx context.Context, r *conchv1.AcquireRequest, share algo.Shar
 	if c.Owner, err = reservation.OwnerName(r.GetOwner()); err != nil {
 		return c, invalid("%v", err)
 	}
-	// A reservation outlives its process, so the quota goes by the identity if there is one.
-	conn := connOf(ctx)
-	c.Purpose, c.Client = reservation.Purpose(r.GetPurpose()), cmp.Or(conn.identity().String(), inbound.Origin(conn.Conn))
+	c.Purpose, c.Client = reservation.Purpose(r.GetPurpose()), reserverOf(ctx)
 	return c, nil
+}
+
+// reserverOf names a caller for the quota and the log. A reservation outlives its process, so that is
+// the identity if there is one.
+func reserverOf(ctx context.Context) string {
+	conn := connOf(ctx)
+	return cmp.Or(conn.identity().String(), inbound.Origin(conn.Conn))
 }
 
 // mayTake returns the canonical name of a lock, if the caller may take that lock.
@@ -84,6 +89,7 @@ func (l *locks) Reserve(ctx context.Context, r *conchv1.ReserveRequest) (*conchv
 	case change.Action == reservation.Begin:
 		err = reservation.ErrNotToBegin
 	default:
+		change.By = cmp.Or(reserverOf(ctx), "a client")
 		err = l.peer.ReserveInStep(ctx, lock, algo.Token(r.GetToken()), change)
 	}
 	if errors.Is(err, reservation.ErrNotToBegin) {

@@ -211,8 +211,8 @@ func TestAuditOfReservations(t *testing.T) {
 		}
 		for _, words := range [][]string{
 			{"reservations are allowed", "the pipeline", "program:ci"},
-			{"reservation is closed", "ann", "program:ops", "it hangs"},
-			{"removed at once", "ann", "program:ops", "the runner is gone"},
+			{`"event":"end reservation closed"`, "ann", "program:ops", "it hangs"},
+			{`"event":"end reservation removed"`, "ann", "program:ops", "the runner is gone"},
 		} {
 			if !slices.ContainsFunc(strings.Split(string(log), "\n"), func(line string) bool {
 				return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(line, word) })

@@ -508,6 +508,7 @@ type ReserveRequest struct {
 	Token         uint64 `protobuf:"varint,6,opt,name=token,proto3" json:"token,omitempty"`
 	LengthNs      int64  `protobuf:"varint,7,opt,name=length_ns,json=lengthNs,proto3" json:"length_ns,omitempty"`
 	Ended         string `protobuf:"bytes,8,opt,name=ended,proto3" json:"ended,omitempty"`
+	By            string `protobuf:"bytes,9,opt,name=by,proto3" json:"by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -594,6 +595,13 @@ func (x *ReserveRequest) GetLengthNs() int64 {
 func (x *ReserveRequest) GetEnded() string {
 	if x != nil {
 		return x.Ended
+	}
+	return ""
+}
+
+func (x *ReserveRequest) GetBy() string {
+	if x != nil {
+		return x.By
 	}
 	return ""
 }
@@ -809,7 +817,7 @@ const file_records_proto_rawDesc = "" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x14\n" +
 	"\x05ahead\x18\x03 \x01(\bR\x05ahead\"\x0f\n" +
-	"\rRaiseResponse\"\xdc\x01\n" +
+	"\rRaiseResponse\"\xec\x01\n" +
 	"\x0eReserveRequest\x12+\n" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x12\n" +
@@ -818,7 +826,8 @@ const file_records_proto_rawDesc = "" +
 	"\x05owner\x18\x05 \x01(\tR\x05owner\x12\x14\n" +
 	"\x05token\x18\x06 \x01(\x04R\x05token\x12\x1b\n" +
 	"\tlength_ns\x18\a \x01(\x03R\blengthNs\x12\x14\n" +
-	"\x05ended\x18\b \x01(\tR\x05ended\"Z\n" +
+	"\x05ended\x18\b \x01(\tR\x05ended\x12\x0e\n" +
+	"\x02by\x18\t \x01(\tR\x02by\"Z\n" +
 	"\x13ReservationsRequest\x12+\n" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\">\n" +

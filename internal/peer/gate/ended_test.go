@@ -1,0 +1,98 @@
+package gate_test
+
+import (
+	"log/slog"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
+)
+
+// reservationLog collects the lines of a log that are about a reservation.
+type reservationLog chan string
+
+func (l reservationLog) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), "a reservation") {
+		l <- string(line)
+	}
+	return len(line), nil
+}
+
+func (l reservationLog) want(t *testing.T, patterns ...string) {
+	t.Helper()
+	if pass(ttl); len(l) != len(patterns) {
+		t.Fatalf("the logs have %d lines, want %q", len(l), patterns)
+	}
+	for _, pattern := range patterns {
+		if line := <-l; !regexp.MustCompile(pattern).MatchString(line) || strings.Contains(line, "secret-") {
+			t.Errorf("got %s, want %s", line, pattern)
+		}
+	}
+}
+
+func TestLogSaysHowAReservationEnded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		log := make(reservationLog, 100)
+		c := cluster{holdkind.Step.Cluster(t, 4, func(cfg *conch.Config) {
+			cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		}), t}
+		log.want(t, `was released" lock=first .* by=".*process`)
+		owner := conch.NewOwner()
+		reserve := func(length time.Duration) {
+			c.want(c.at("a").Reservation(owner, conch.WithLabel("freeze")).Acquire(c.soon(), length), nil)
+		}
+		ann := c.Client("b", func(cfg *client.Config) { cfg.Label = "ann" }).Mutex("x")
+
+		reserve(time.Hour)
+		c.releases(ann.Reservation(owner), true)
+		c.releases(ann.Reservation(owner), false)
+		log.want(t, `was released" lock=x .* holder=freeze by=ann`)
+
+		reserve(time.Hour)
+		step := c.lock(c.at("d"), conch.WithOwner(owner))
+		c.releases(c.at("b").Reservation(owner), true)
+		c.want(step.Unlock(), nil)
+		log.want(t, `released during a step.* by=".*process`)
+
+		reserve(time.Second)
+		log.want(t, `has expired" lock=x .* holder=freeze length=1s`)
+
+		c.want(c.lock(ann, conch.WithLease(time.Hour)).Unlock(), nil)
+		log.want(t)
+
+		reserve(time.Hour)
+		for _, now := range []bool{false, true} {
+			_, err := c.Peer("b").ForceUnlock(c.soon(), "x", conch.Force{Now: now}, operator)
+			c.want(err, nil)
+		}
+		log.want(t, "a forced unlock has closed a reservation", "a forced unlock has removed a reservation")
+	})
+}
+
+func TestForcedRunIsRecordedAsSuch(t *testing.T) {
+	t.Parallel()
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c := cluster{kind.Cluster(t, 4), t}
+		for _, at := range []conch.Locks{c.Peer("a"), c.Client("d")} {
+			c.startJob(kind.Mutex(t, at, "x"), conch.WithLabel("export"))
+			_, err := c.Client("b").EndAnyHold(c.soon(), "x", operator)
+			c.want(err, nil)
+			pass(3 * ttl)
+			kind.Release(t, at, "x")
+			list, err := c.Peer("c").Jobs(c.soon(), "")
+			c.want(err, nil)
+			if f := list.Jobs[0].Failure; f == nil || !strings.Contains(f.Error, "the operator forced an unlock: the runner is gone") {
+				t.Errorf("the failure is %+v", f)
+			}
+		}
+		if !c.lock(c.at("c"), conch.Once("k")).Unfinished() {
+			t.Error("the next run does not learn that the work was cut short")
+		}
+	})
+}
