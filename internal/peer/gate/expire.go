@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 // Thousands of reservations may end together, and their removals must not crowd out other locks.
@@ -19,6 +20,9 @@ const (
 	maxRemoving = 64
 	// maxBehind bounds those that wait behind a step or another hold. The rest try again later.
 	maxBehind = 256
+	// removalRest is how long a removal keeps its place after its visit. Relay keeps the lock in memory
+	// for a while, so the rate of removals needs a bound, too.
+	removalRest = 125 * time.Millisecond
 )
 
 // remover removes expired reservations. Its channels are semaphores.
@@ -36,16 +40,23 @@ func (g *Gate) Expire() {
 	removals.Go(func() { g.checkObstacles(ctx) })
 	r := remover{g, make(chan struct{}, maxRemoving), make(chan struct{}, maxBehind)}
 	for list := g.node.AwaitExpiry(ctx); list != nil; list = g.node.AwaitExpiry(ctx) {
-		// The other voters have the same list. In different orders, they share the work.
-		for _, i := range rand.Perm(len(list)) {
-			select {
-			case r.removing <- struct{}{}:
-			case <-g.node.Done():
-				return
-			}
-			x := list[i]
-			removals.Go(func() { g.node.Postpone(x, nextPause(x.Pause, r.remove(ctx, x))) })
+		removals.Go(func() { r.removeAll(ctx, list) }) // Lists take turns, so a long one delays no later one.
+	}
+}
+
+// removeAll makes one attempt for each reservation. The other voters have the same list, so a random
+// order lets them share the work.
+func (r remover) removeAll(ctx context.Context, list []node.Expired) {
+	var removals sync.WaitGroup
+	defer removals.Wait()
+	for _, i := range rand.Perm(len(list)) {
+		select {
+		case r.removing <- struct{}{}:
+		case <-ctx.Done():
+			return
 		}
+		x := list[i]
+		removals.Go(func() { r.node.Postpone(x, nextPause(x.Pause, r.remove(ctx, x))) })
 	}
 }
 
@@ -82,6 +93,7 @@ func (r remover) remove(ctx context.Context, x node.Expired) error {
 	if err != nil {
 		return err
 	}
+	defer backoff.Sleep(ctx, removalRest)
 	defer func() { _ = h.Release() }() // A change that was confirmed stays.
 	// This voter's own copy of the second write ends x.Context, before the write is confirmed.
 	writing, cancel := context.WithTimeout(ctx, visitTime)
