@@ -3,6 +3,7 @@ package reserved
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -52,7 +53,7 @@ func (a *Agent) Lock(ctx context.Context, lock string, r locker.Request, terms L
 	defer leave()
 	ctx, cancel := limit(ctx, r.Try)
 	defer cancel()
-	h := &hold{owner: Owner{a, lock, NewOwner()}, terms: terms, removed: make(chan struct{})}
+	h := &hold{owner: Owner{a, lock, reservation.LeasePrefix + rand.Text()}, terms: terms, removed: make(chan struct{})}
 	lease.NewGuard(a.clock, nil).Init(&h.Lease, h, nil)
 	patience := reservation.Patience(terms.Length)
 	if r.Try {

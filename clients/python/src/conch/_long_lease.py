@@ -34,7 +34,7 @@ async def take(
 ) -> LongLease:
     """Wait for a lock, and hold it with a long lease. A skipped run reserves nothing (L13)."""
     await allow_reservations(client, want["lock"], length, end)
-    owner = Owner(client, want["lock"], new_name(), want["label"])
+    owner = Owner(client, want["lock"], new_name(lease=True), want["label"])
     patience = Patience(length)
     # A refused Begin may be stored later. Each new visit would then use up an attempt of the job.
     insist = patience.insist_in_visit

@@ -33,9 +33,9 @@ _WRITE_TIME = 5.0  # A visit that is granted at the last moment still has this l
 _STEP_CHECK = 5.0  # how often an owner looks for a running step while its visit waits
 
 
-def new_name() -> str:
-    """Return a random name that is never shown."""
-    return _SECRET + secrets.token_hex(16)
+def new_name(*, lease: bool = False) -> str:
+    """Return a random name that is never shown. Peers do not log the release of a long lease."""
+    return _SECRET + ("lease-" if lease else "") + secrets.token_hex(16)
 
 
 def checked_name(owner: str) -> str:
