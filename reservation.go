@@ -153,7 +153,7 @@ func (s *settings) checkReservation() error {
 		_, err := reservation.OwnerName(*s.owner)
 		return err
 	case s.owner != nil:
-		return errors.New("WithLease does not apply to an owner, whose reservation already outlasts outages")
+		return errors.New("WithLease does not apply to an owner: to let a step survive an outage, see docs/leases.md#steps-that-survive-an-outage")
 	case s.Leads:
 		return errors.New("a leader cannot have a long lease, because nobody could take over before the lease ends")
 	}

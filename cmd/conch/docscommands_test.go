@@ -75,6 +75,8 @@ func TestDocsJobsAreSafe(t *testing.T) {
 	for _, c := range []struct{ page, want, otherwise string }{
 		{"README.md", `(?m)^0 3 .* --max-time `, "a run that hangs blocks all later ones"},
 		{"docs/tutorial.md", `(?m)^MAILTO=.*\n0 3 .* --max-time `, "the job may hang, or its output goes to nobody"},
+		{"docs/tutorial.md", `(?m)^0 3 .* --lease `, "a short outage ends the run"},
+		{"packaging/kubernetes-invitation/cronjob.yaml", `"--lease"`, "a short outage ends the run"},
 		{"docs/jobs.md", `(?m)^After=conch\.service\n[^#]*^ExecStart=.* --wait `, "the timer fires at boot before the peer is up"},
 	} {
 		text, err := os.ReadFile("../../" + c.page)

@@ -61,6 +61,34 @@ func TestRecipesOfDetachedLocks(t *testing.T) {
 	web1.says(exit.Unknown, "conch status --can-stop --json", `"unknown": true`, "cannot tell")
 }
 
+func TestRecipeOfStepsThatSurvive(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	m := newNetwork(t, 1).web(1)
+	peer := m.peer("init --local --ttl 2s")
+	m.says(exit.Misused, "conch lock deploy --owner build-17 --lease 5m -- true", "#steps-that-survive-an-outage")
+	m.run(0, `printf '#!/bin/sh\necho in; exec cat' >migrate.sh; chmod +x migrate.sh`)
+	line := recipe(t, "step")
+	m.run(0, "conch acquire deploy --for 30m --owner build-17")
+	step, plain := m.start("exec "+line), m.start("exec conch lock plain -- ./migrate.sh")
+	step.Expect("in")
+	plain.Expect("in")
+	peer.Kill()
+	plain.Exits(exit.Lost)
+	m.peer("init --local")
+
+	m.run(0, "conch release deploy --owner build-17 && conch acquire deploy --for 30m --owner build-18")
+	next := m.start("exec " + strings.ReplaceAll(line, "build-17", "build-18"))
+	m.await("conch why deploy-step | grep -q waiting")
+	if next.Out.Len() > 0 {
+		t.Fatalf("two steps run: %s", next.Printed())
+	}
+	step.Finish()
+	next.Expect("in")
+	next.Finish()
+	m.run(exit.Lost, line)
+}
+
 func TestReservationsInALocalCluster(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()

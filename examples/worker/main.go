@@ -73,7 +73,7 @@ func connect(ctx context.Context, name, peersFile, dir string) (cluster, error) 
 func importAll(ctx context.Context, locks conch.Locks, write store) error {
 	for {
 		err := importRows(ctx, locks, write)
-		if !errors.Is(err, conch.ErrLost) {
+		if !errors.Is(err, conch.ErrLost) || errors.Is(err, conch.ErrNotReserved) {
 			return err
 		}
 		log.Printf("trying again: %v", err)

@@ -24,7 +24,8 @@ spec:
           containers:
             - name: job
               image: conch-job:local
-              command: ["conch", "lock", "nightly-report", "--schedule", "0 3 * * *", "--zone", "Etc/UTC", "--wait", "1h", "--",
+              command: ["conch", "lock", "nightly-report", "--schedule", "0 3 * * *", "--zone", "Etc/UTC",
+                        "--lease", "5m", "--wait", "1h", "--",
                         "sh", "-c", "echo inside, with token $CONCH_TOKEN"]
               env:
                 - name: CONCH_CREDENTIAL

@@ -39,8 +39,11 @@ func (o *reserveFlags) addOwner(cmd *cobra.Command, usage string) {
 // check finds what is wrong with the flags. The peer checks the lease against its TTL.
 func (o *reserveFlags) check(cmd *cobra.Command) (err error) {
 	f := cmd.Flags()
+	if f.Changed("lease") && f.Changed("owner") {
+		return exit.Usage("--lease does not work with --owner: to let a step survive an outage, see docs/leases.md#steps-that-survive-an-outage")
+	}
 	for _, pair := range [][2]string{
-		{"lease", "owner"}, {"lease", "shared"}, {"lease", "slots"}, {"lease", "and"}, {"lease", "on-ask"},
+		{"lease", "shared"}, {"lease", "slots"}, {"lease", "and"}, {"lease", "on-ask"},
 		{"owner", "shared"}, {"owner", "slots"}, {"owner", "and"},
 	} {
 		if f.Changed(pair[0]) && f.Changed(pair[1]) {

@@ -162,7 +162,10 @@ class BaseConch:
         if want["share"] and (lease is not None or owner is not None):
             raise ValueError("lease and owner need the whole lock: omit shared and slots")
         if lease is not None and owner is not None:
-            raise ValueError("the reservation of an owner already outlasts outages: omit lease")
+            raise ValueError(
+                "lease does not work with owner: omit lease, or see"
+                " docs/leases.md#steps-that-survive-an-outage"
+            )
         length = None if lease is None else _owner.checked_length("lease", lease)
         name = None if owner is None else _owner.checked_name(owner)
         client, end = self._client, _arguments.end_of_wait(wait)
