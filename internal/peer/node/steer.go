@@ -103,7 +103,7 @@ func (n *Node) interruptRun(name string, w Demand) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), interruptTime)
 	defer cancel()
-	if h, err := n.HoldOf(ctx, name, w.Token); err == nil {
+	if h, err := n.HoldOf(ctx, name, w.Token, Present); err == nil {
 		_ = h.Remember(ctx, interrupt) // The run counts as a failure in any case.
 	}
 }
