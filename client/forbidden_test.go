@@ -1,0 +1,39 @@
+package client_test
+
+import (
+	"context"
+	"log"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/sys/env"
+)
+
+// This test changes the default logger, so it does not run in parallel.
+func TestWaitAtAForbiddenSocketIsLogged(t *testing.T) {
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		c := must(client.New(env.On(client.Config{Addr: "unix:a"}, env.Client{
+			Clock: func() algo.Instant { return algo.Instant(time.Since(start)) },
+			Dial:  func(context.Context, string, string) (net.Conn, error) { return nil, os.ErrPermission },
+		})))
+		defer func() { check(c.Close()) }()
+		for _, wait := range []time.Duration{5 * time.Second, time.Minute} {
+			ctx, cancel := context.WithTimeout(t.Context(), wait)
+			_, err := c.Mutex("x").Lock(ctx)
+			cancel()
+			if synctest.Wait(); strings.Count(logged.String(), "SupplementaryGroups=conch") != 1 {
+				t.Errorf("after %s, Lock returns %v, and the log has %q", wait, err, &logged)
+			}
+		}
+	})
+}
