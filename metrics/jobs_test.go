@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -141,17 +140,22 @@ func (e exitCode) ExitCode() int { return int(e) }
 // reported itself after seven days.
 func TestMetricsOfAFailedAndPausedJob(t *testing.T) {
 	longtest.Skip(t)
-	synctest.Test(t, func(t *testing.T) {
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
 		m := metrics.New(metrics.Options{})
-		peer := conchtest.New(t, 1, func(cfg *conch.Config) { cfg.Observer, cfg.TTL = m, time.Hour }).Peer("a")
+		ttl := time.Hour
+		if kind != holdkind.Plain {
+			ttl = holdkind.Length / 5
+		}
+		peer := kind.Cluster(t, 1, func(cfg *conch.Config) { cfg.Observer, cfg.TTL = m, ttl }).Peer("a")
 		now := float64(time.Now().Unix())
 		for range 2 {
-			err := peer.Mutex("export").Do(t.Context(), func(context.Context, conch.Token) error { return exitCode(2) },
+			err := kind.Mutex(t, peer, "export").Do(t.Context(), func(context.Context, conch.Token) error { return exitCode(2) },
 				conch.Schedule("@daily", ""), conch.WithLabel("deploy@web2 (process 7, export)"))
 			if !errors.Is(err, exitCode(2)) {
 				t.Fatal(err)
 			}
 		}
+		kind.Release(t, peer, "export")
 		states := func(state string) (series []string) {
 			for _, s := range []string{"failed", "hung", "ok", "overdue", "paused", "running", "unknown"} {
 				series = append(series, fmt.Sprintf(`conch_job_state{lock="other"}{state=%q} 0`, s))
@@ -164,6 +168,11 @@ func TestMetricsOfAFailedAndPausedJob(t *testing.T) {
 			fmt.Sprint(`conch_job_last_failure_timestamp_seconds{exit_code="2"}{host="web2"}{lock="export"} `, now))
 		if _, err := peer.PauseJob(t.Context(), "export", 0, 0, conch.Request{By: "the operator"}); err != nil {
 			t.Fatal(err)
+		}
+		if kind != holdkind.Plain { // With the shorter TTL, seven days take too long to simulate.
+			<-time.After(ttl)
+			wantSeries(t, m, states("paused")...)
+			return
 		}
 		<-time.After(7 * 24 * time.Hour)
 		wantSeries(t, m, states("paused")...)

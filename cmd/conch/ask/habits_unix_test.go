@@ -59,7 +59,7 @@ func TestNoteReachesPeerOfJob(t *testing.T) {
 	peerCert, clientCert := ca.Peer(t, "a"), ca.Program(t, "job")
 	_, socket := conchtest.Alone(t, "--tls-cert", peerCert, "--serve", free[0])
 	_, other := conchtest.Alone(t)
-	job := func(dir, want, script string, flags ...string) {
+	job := func(t *testing.T, dir, want, script string, flags ...string) {
 		t.Helper()
 		cmd := child.Self(append(flags, "-c", "cd / && "+strings.ReplaceAll(script, "conch ", self+" "))...)
 		cmd.Path, cmd.Dir = self, dir
@@ -68,14 +68,17 @@ func TestNoteReachesPeerOfJob(t *testing.T) {
 			t.Errorf("%v %s: exit %d, output %q, want %q", flags, script, code, p.Printed(), want)
 		}
 	}
-	dir := filepath.Dir(strings.TrimPrefix(socket, local.UnixPrefix))
-	relative := []string{"lock", "x", "--addr", "unix:" + local.SocketName}
-	job(dir, "1", "conch note set x 1 && conch note get x", relative...)
-	job(dir, "2", "conch note set y 2 && conch note get y", relative...)
-	job(filepath.Dir(clientCert), "1", "conch note get x", "lock", "x", "--addr", free[0], "--tls-cert", filepath.Base(clientCert))
-	// A job in another cluster lies between, or the job chooses that cluster for another lock.
-	job(dir, "1", "conch lock z --addr "+other+" -- conch note get x", relative...)
-	job(dir, "", "! CONCH_ADDR="+other+" conch note get y", relative...)
+	runConch(t, "note", "set", "x", "1", "--addr", socket)
+	job(t, filepath.Dir(clientCert), "1", "conch note get x", "lock", "x", "--addr", free[0], "--tls-cert", filepath.Base(clientCert))
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		dir := filepath.Dir(strings.TrimPrefix(at.Addr, local.UnixPrefix))
+		relative := append([]string{"lock"}, at.Args("x", "--addr", "unix:"+local.SocketName)...)
+		job(t, dir, "1", "conch note set x 1 && conch note get x", relative...)
+		job(t, dir, "2", "conch note set y 2 && conch note get y", relative...)
+		// A job in another cluster lies between, or the job chooses that cluster for another lock.
+		job(t, dir, "1", "conch lock z --addr "+other+" -- conch note get x", relative...)
+		job(t, dir, "", "! CONCH_ADDR="+other+" conch note get y", relative...)
+	})
 }
 
 func TestRestoreNamesTheCause(t *testing.T) {

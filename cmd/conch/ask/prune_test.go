@@ -16,15 +16,14 @@ import (
 
 func TestPrune(t *testing.T) {
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	c, err := client.Dial(t.Context(), client.Config{Addr: addr})
-	if err != nil {
+	conchtest.EachKind(t, testPrune)
+}
+
+func testPrune(t *testing.T, at conchtest.Peer) {
+	if err := at.Kind.Mutex(t, at.Client, "bill-job").Do(t.Context(), func(context.Context, conch.Token) error { return nil }, conch.Once("1")); err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close()
-	if err := c.Mutex("bill-job").Do(t.Context(), func(context.Context, conch.Token) error { return nil }, conch.Once("1")); err != nil {
-		t.Fatal(err)
-	}
+	at.Release("bill-job")
 	for _, step := range []struct {
 		line string
 		code int
@@ -49,7 +48,7 @@ func TestPrune(t *testing.T) {
 		{"prune --all --jobs --older-than 0s", exit.False, "can then run again"},
 		{"prune --all --jobs --older-than 0s --yes --json", exit.OK, `{"removed":1,"busy":0}`},
 	} {
-		if code, out, errs := runConch(t, append(strings.Fields(step.line), "--addr", addr)...); code != step.code || !strings.Contains(out+errs, step.want) {
+		if code, out, errs := runConch(t, append(strings.Fields(step.line), "--addr", at.Addr)...); code != step.code || !strings.Contains(out+errs, step.want) {
 			t.Errorf("%s: exit %d, want %d and %q: %s%s", step.line, code, step.code, step.want, out, errs)
 		}
 	}

@@ -8,11 +8,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/view"
 )
@@ -47,6 +49,23 @@ func TestSteerJSON(t *testing.T) {
 func TestSeeAndSteer(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
+	conchtest.Wait(t, "the peer to grant locks", func() bool { code, _, _ := runConch(t, "status", "--addr", addr); return code == exit.OK })
+	if _, out, _ := runConch(t, "status", "--addr", addr); !strings.Contains(out, "peer a of cluster conch, running for ") || !strings.Contains(out, "locks can be acquired: 1 voter, not encrypted, survives no failure") || !strings.Contains(out, "no lock is held") {
+		t.Errorf("status: %s", out)
+	}
+	seeAndSteer(t, addr, holdkind.Plain)
+}
+
+func TestSeeAndSteerEachKind(t *testing.T) {
+	longtest.Skip(t) // A long lease learns of force at its next renewal.
+	t.Parallel()
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		at.Kind.Mutex(t, at.Client, "x")
+		seeAndSteer(t, at.Addr, at.Kind)
+	})
+}
+
+func seeAndSteer(t *testing.T, addr string, kind holdkind.Kind) {
 	ask := func(want int, args ...string) string {
 		t.Helper()
 		code, out, err := runConch(t, append(args, "--addr", addr)...)
@@ -54,10 +73,6 @@ func TestSeeAndSteer(t *testing.T) {
 			t.Errorf("%v: exit %d, want %d: %s%s", args, code, want, out, err)
 		}
 		return out + err
-	}
-	conchtest.Wait(t, "the peer to grant locks", func() bool { code, _, _ := runConch(t, "status", "--addr", addr); return code == exit.OK })
-	if out := ask(exit.OK, "status"); !strings.Contains(out, "peer a of cluster conch, running for ") || !strings.Contains(out, "locks can be acquired: 1 voter, not encrypted, survives no failure") || !strings.Contains(out, "no lock is held") {
-		t.Errorf("status: %s", out)
 	}
 	watch := exec.Command(os.Args[0], "why", "x", "--watch", "--json", "--addr", addr)
 	pipe, err := watch.StdoutPipe()
@@ -82,7 +97,11 @@ func TestSeeAndSteer(t *testing.T) {
 		t.Fatalf("why --watch has ended without %s", what)
 	}
 	asked := filepath.Join(t.TempDir(), "asked")
-	holds := conchtest.StartLock(t, addr, "x", "--label", "the job", "--on-ask", "usr1", "--shell", "--", "trap 'touch "+asked+"' USR1; while :; do sleep 60; done")
+	flags, canAsk := kind.Flags(), kind.AskError() == nil
+	if canAsk {
+		flags = append(flags, "--on-ask", "usr1")
+	}
+	holds := conchtest.StartLock(t, addr, slices.Concat(flags, []string{"x", "--label", "the job", "--shell", "--", "trap 'touch " + asked + "' USR1; while :; do sleep 60; done"})...)
 	until("the holder", func(l view.Lock) bool { return l.Holder != nil && l.Holder.Label == "the job" })
 	awaitCompletion(t, addr, "x")
 	waits := conchtest.StartLock(t, addr, "x", "--label", "the next", "--", "true")
@@ -95,24 +114,36 @@ func TestSeeAndSteer(t *testing.T) {
 		}
 	}
 	steerRefuses(t, ask)
-	if out := ask(exit.OK, "ask", "x ", "--reason", "the disk", "--by", "me"); !strings.Contains(out, "x: asked the holder at peer a") || !strings.Contains(out, "(the job)") {
-		t.Errorf("ask: %s", out)
+	if canAsk {
+		if out := ask(exit.OK, "ask", "x ", "--reason", "the disk", "--by", "me"); !strings.Contains(out, "x: asked the holder at peer a") || !strings.Contains(out, "(the job)") {
+			t.Errorf("ask: %s", out)
+		}
+		conchtest.Wait(t, "the command to be asked", func() bool { _, err := os.Stat(asked); return err == nil })
 	}
-	conchtest.Wait(t, "the command to be asked", func() bool { _, err := os.Stat(asked); return err == nil })
-	if out := ask(exit.OK, "unlock", "x", "--force", "--reason", "it hangs", "--by", "me"); !strings.Contains(out, "The lock is free in ") {
+	free, audited := "The lock is free when the owner releases it", 2
+	if kind == holdkind.Plain {
+		free = "The lock is free in "
+	}
+	if kind == holdkind.Step { // Both the reservation and the step are ended.
+		audited++
+	}
+	if out := ask(exit.OK, "unlock", "x", "--force", "--reason", "it hangs", "--by", "me"); !strings.Contains(out, free) {
 		t.Errorf("unlock: %s", out)
 	}
 	if code := holds.Wait(); code != exit.Lost || !strings.Contains(holds.Err.String(), "me forced an unlock: it hangs") {
 		t.Errorf("who held it: exit %d, %s", code, holds.Err.String())
 	}
-	if !strings.Contains(holds.Err.String(), `me asks for lock "x": the disk`) {
+	if canAsk && !strings.Contains(holds.Err.String(), `me asks for lock "x": the disk`) {
 		t.Errorf("who held it was not asked: %s%s", holds.Out.String(), holds.Err.String())
+	}
+	if kind == holdkind.Step {
+		ask(exit.OK, "release", "x", "--owner", holdkind.Owner)
 	}
 	if code := waits.Wait(); code != exit.OK {
 		t.Errorf("who waited: exit %d, %s", code, waits.Err.String())
 	}
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(strings.TrimPrefix(addr, "unix:")), "audit.log"))
-	if err != nil || strings.Count(string(text), "it hangs") != 2 {
+	if err != nil || strings.Count(string(text), "it hangs") != audited {
 		t.Errorf("the audit log: %s, %v", text, err)
 	}
 	watch.Process.Signal(os.Interrupt)
