@@ -51,7 +51,7 @@ func (h *Hold) TTL() time.Duration { return h.inner.TTL() }
 // the program runs again. Until then the program cannot tell that it has lost the lock,
 // but the resource can, by the token.
 //
-// A call that asks for the same lock with this context fails if it would wait for this hold.
+// A call that asks for the same lock with this context fails, except a reader's Lock beside a reader.
 // With a context that context.WithoutCancel has detached from this one, it waits its turn.
 func (h *Hold) Context() context.Context { return h.within(h.inner.Context()) }
 

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/hold/nesting"
 	"github.com/conchlock/conch/internal/rpc/fault"
@@ -19,11 +21,16 @@ var errInsideJob = fault.Errorf(ErrSelfDeadlock, "it is held by the job that has
 // errInsideCommand is the error inside any other hold of conch lock.
 var errInsideCommand = fault.Errorf(errors.Join(ErrSelfDeadlock, nesting.ErrItself), "%v", nesting.ErrItself)
 
-// acquireUnlessNested acquires the lock, unless the call would wait for a hold around it.
+// acquireUnlessNested acquires the lock, unless the call would wait for a hold around it. With the
+// context of a hold, only a reader may join readers: holders of slots could all wait for one more.
 func (m *Mutex) acquireUnlessNested(ctx context.Context, s settings) (*Hold, error) {
-	own, ofJob := m.heldWithin(ctx)
-	if own.KeepOut(s.Share) {
-		return nil, selfDeadlock(s.Try && !ofJob)
+	if own, ofJob := m.heldWithin(ctx); len(own) > 0 {
+		if s.Try && !ofJob { // See errInsideJob.
+			return nil, fmt.Errorf("%w: %w", ErrSelfDeadlock, ErrTaken)
+		}
+		if s.Try || slices.ContainsFunc(append(own, s.Share), func(share algo.Share) bool { return share != reading }) {
+			return nil, ErrSelfDeadlock
+		}
 	}
 	inJob, maybe := m.insideJob(ctx, s.Try, s.isJob())
 	if inJob {
@@ -33,21 +40,10 @@ func (m *Mutex) acquireUnlessNested(ctx context.Context, s settings) (*Hold, err
 	defer stop(nil)
 	s.Progress = progress
 	h, err := m.request(waiting, s)
-	switch {
-	case err != nil && maybe && (errors.Is(err, ErrNotAcquired) || ctx.Err() != nil):
+	if err != nil && maybe && (errors.Is(err, ErrNotAcquired) || ctx.Err() != nil) {
 		return nil, errInsideJob
-	case len(own) > 0 && errors.Is(err, ErrTaken):
-		return nil, selfDeadlock(!ofJob)
 	}
 	return h, err
-}
-
-// selfDeadlock returns the error for a call with the context of a hold. For taken, see errInsideJob.
-func selfDeadlock(taken bool) error {
-	if taken {
-		return fmt.Errorf("%w: %w", ErrSelfDeadlock, ErrTaken)
-	}
-	return ErrSelfDeadlock
 }
 
 // insideJob reports whether a request must fail because the job that has started this program holds the
@@ -90,9 +86,9 @@ func (m *Mutex) watchNesting(ctx context.Context, r locker.Request) (context.Con
 			tell(place, l)
 		}
 		own, _ := m.heldWithin(ctx)
-		if outer, _ := around.In(&l, nesting.Awaited); outer.Block(share, place, l.Waiters) {
+		if outer, _ := around.In(&l, nesting.Awaited); outer.KeepOut(share) { // A waiter ahead may give up.
 			stop(errInsideCommand)
-		} else if append(outer, own...).Block(share, place, l.Waiters) {
+		} else if own.Block(share, place, l.Waiters) {
 			stop(ErrSelfDeadlock)
 		}
 	}, stop

@@ -82,21 +82,29 @@ func (r *Reservation) acquire(ctx context.Context, length time.Duration, try boo
 	return r.call(reservation.CheckLength(length), func(o reserved.Owner, request locker.Request) error {
 		request.Try = try
 		inJob, _ := r.mutex.insideJob(ctx, try, false)
-		if own, _ := r.mutex.heldWithin(ctx); inJob || len(own) > 0 { // Only the owner's own step does not keep it waiting.
-			if err := o.Renew(ctx, length); !fault.IsAnswer(ctx, err, ErrNotReserved) {
-				return err
-			}
-			return ErrSelfDeadlock
+		if own, _ := r.mutex.heldWithin(ctx); inJob || len(own) > 0 {
+			return renewNested(ctx, o, length, ErrSelfDeadlock)
 		}
 		waiting, progress, stop := r.mutex.watchNesting(ctx, request)
 		defer stop(nil)
 		request.Progress = progress
 		err := o.Acquire(waiting, request, length)
+		if errors.Is(err, ErrSelfDeadlock) {
+			return renewNested(ctx, o, length, err)
+		}
 		if try && err != nil {
 			return outcome(ctx, err)
 		}
 		return err
 	})
+}
+
+// renewNested is Acquire inside a hold of the lock. It returns the refusal unless that hold is the owner's step.
+func renewNested(ctx context.Context, o reserved.Owner, length time.Duration, refusal error) error {
+	if err := o.Renew(ctx, length); !fault.IsAnswer(ctx, err, ErrNotReserved) {
+		return err
+	}
+	return refusal
 }
 
 // Renew sets the time that is left, counted from the call. While a step runs, that time is at least the

@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
@@ -94,4 +95,46 @@ func TestLockInsideJobOfAnotherCluster(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+}
+
+// If the holders of all slots could wait for one more, they would wait for ever.
+func TestSlotInsideSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slots := holdkind.Plain.Cluster(t, 1).Peer("a").Semaphore("x", 2)
+		for range 2 { // A slot is free only the first time.
+			h, err := slots.Acquire(t.Context(), 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := slots.Acquire(h.Context(), 1); !errors.Is(err, conch.ErrSelfDeadlock) {
+				t.Fatalf("Acquire: %v", err)
+			}
+			if _, err := slots.TryAcquire(h.Context(), 1); !errors.Is(err, conch.ErrSelfDeadlock) || !errors.Is(err, conch.ErrTaken) {
+				t.Fatalf("TryAcquire: %v", err)
+			}
+		}
+	})
+}
+
+// An owner that could not see its own step at first finds the step soon, from inside or outside.
+func TestAcquireFindsItsStep(t *testing.T) {
+	for _, scope := range []string{nesting.ScopeLine(os.Getppid(), false), ""} {
+		synctest.Test(t, func(t *testing.T) {
+			c := holdkind.Step.Cluster(t, 3)
+			step, err := holdkind.Step.Mutex(t, c.Peer("a"), "x").Lock(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Setenv(nesting.HoldsEnv, fmt.Sprintf("%d %d x", os.Getppid(), step.Token()))
+			t.Setenv(nesting.ScopesEnv, scope)
+			const outage = 111 * time.Second
+			c.Cut("b")
+			time.AfterFunc(outage, func() { c.Heal() })
+			began := time.Now()
+			err = c.Peer("b").Mutex("x").Reservation(holdkind.Owner).Acquire(t.Context(), time.Hour)
+			if late := time.Since(began) - outage; err != nil || late > 15*time.Second {
+				t.Errorf("scope %q: got %v, %s after the outage", scope, err, late)
+			}
+		})
+	}
 }

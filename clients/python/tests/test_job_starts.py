@@ -125,11 +125,18 @@ def test_a_suspended_block_does_not_count(cluster, one, name, background):
 
 
 @each_kind
-def test_a_task_does_not_wait_for_its_own_block(cluster, name):
+def test_a_task_is_warned_of_its_own_block(cluster, name, caplog):
+    async def cancel_when_warned(task):
+        while "would wait for itself" not in caplog.text:
+            await asyncio.sleep(0.01)
+        task.cancel()  # as asyncio.timeout does
+
     async def main():
         async with conch.AsyncConch(cluster.addr["a"]) as client, client.lock(name):
-            with pytest.raises(conch.ConchError, match="would wait for itself"):
+            limit = asyncio.create_task(cancel_when_warned(asyncio.current_task()))
+            with pytest.raises(asyncio.CancelledError):
                 await client.lock(name)
+            await limit
             cluster.await_waiters(name, 0)
 
     asyncio.run(main())

@@ -207,6 +207,16 @@ def test_a_step_that_a_view_has_missed(one, other, proxy, name, monkeypatch):
     assert_free(other, name)
 
 
+def test_an_endless_acquire_in_a_step_that_a_view_has_missed(one, proxy, name):
+    mine = one.reservation(name)
+    mine.acquire(HOUR)
+    with one.lock(name, owner=mine.owner):
+        before = one.leader(name).reserved_until
+        proxy.once("Get", lambda call: (200, {}))
+        mine.acquire(2 * HOUR, wait=None)
+        assert (one.leader(name).reserved_until - before).total_seconds() > HOUR / 2
+
+
 def test_a_lost_visit_is_repeated(one, other, proxy, name):
     def end_visit(call):
         one.call("Release", **{key: call.fields[key] for key in ("session", "lock", "token")})

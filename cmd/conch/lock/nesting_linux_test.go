@@ -17,8 +17,8 @@ import (
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
-// How long a nested request waits.
-const endless, limited, try = "endless", "limited", "try"
+// How long a nested request waits. Wrapped is limited, but in Python by asyncio.wait_for.
+const endless, limited, wrapped, try = "endless", "limited", "wrapped", "try"
 
 // What a nested request prints.
 const (
@@ -29,7 +29,7 @@ const (
 	ownJob   = "held by the job that has started"
 )
 
-// How the outer command starts a nested request. The test answers read when somebody waits for the lock.
+// How the outer command starts a nested request. The test answers read when one more request waits for the lock.
 const (
 	direct       = `exec "$@"`
 	script       = `"$@"; exit $?`
@@ -38,7 +38,7 @@ const (
 	background   = `"$@" & read line`
 	service      = `setsid "$@" & read line`
 	oldService   = `CONCH_HELD_FOR= setsid "$@" & read line` // as under release 0.6
-	behindWriter = `env -u CONCH_HELD_BY "$0" lock $CONCH_LOCK -- true & read line; "$@"; kill $!`
+	behindWriter = `env -u CONCH_HELD_BY "$0" lock $CONCH_LOCK -- true & w=$!; read line; "$@" & read line; kill $w`
 )
 
 // nestedCase is a request inside a hold of the same lock.
@@ -64,6 +64,7 @@ func nestedCases(kind holdkind.Kind) []nestedCase {
 		{start: orphaned, wait: endless, share: "reader", want: itself},
 		{start: ownSession, wait: endless, share: "reserve", want: itself},
 		{start: script, wait: limited, want: timedOut, except: commandFails},
+		{start: script, wait: wrapped, want: timedOut, except: commandFails},
 		{start: script, wait: try, want: taken, except: saysWhy},
 		{start: script, wait: try, share: "same", want: taken, except: saysWhy},
 
@@ -90,8 +91,9 @@ func nestedCases(kind holdkind.Kind) []nestedCase {
 		cases = append(cases, []nestedCase{
 			{flags: "--shared", start: script, wait: endless, share: "reader", want: granted},
 			{flags: "--shared", start: script, wait: endless, want: itself},
-			{flags: "--shared", start: behindWriter, wait: endless, share: "reader", want: itself},
+			{flags: "--shared", start: behindWriter, wait: endless, share: "reader", want: granted, except: commandFails},
 			{own: "downgraded job", wait: endless, share: "reader", want: granted},
+			{own: "downgraded job", wait: try, share: "reader", want: itself},
 			{own: "downgraded job", wait: endless, want: itself},
 		}...)
 	}
@@ -142,14 +144,15 @@ func (c nestedCase) run(t *testing.T, at conchtest.Peer, language, lock string) 
 		line = slices.Concat([]string{os.Args[0], "lock"}, outer, []string{"--", "sh", "-c", c.start, os.Args[0]}, line)
 	}
 	p := child.Start(t, exec.Command(line[0], line[1:]...), "CONCH_ADDR="+at.Addr, "PYTHONPATH=../../../clients/python/src")
-	if strings.Contains(c.start, "read line") {
-		if want == itself && c.start != behindWriter {
+	reads := strings.Count(c.start, "read line")
+	for i := range reads {
+		if want == itself && i == reads-1 {
 			p.Await(itself)
 		}
 		conchtest.Wait(t, "a lasting wait, or a refusal", func() bool {
 			v, _ := at.Client.Look(t.Context(), lock) // After an error, the view has no waiter.
 			waiters := v.Lock(lock).Waiters
-			return len(waiters) > 0 && v.At.Sub(waiters[0].Since) > time.Second/2 || strings.Contains(p.Printed(), itself) || strings.Contains(p.Printed(), ownJob)
+			return len(waiters) > i && v.At.Sub(waiters[i].Since) > time.Second/2 || strings.Contains(p.Printed(), itself) || strings.Contains(p.Printed(), ownJob)
 		})
 		if c.share != "same" {
 			at.Release(lock)

@@ -55,7 +55,7 @@ func requestNested(lock string, kind holdkind.Kind, c nestedCase) error {
 		}
 		ctx = hold.Context()
 	}
-	if c.wait == limited {
+	if c.wait == limited || c.wait == wrapped {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()

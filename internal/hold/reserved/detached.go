@@ -18,7 +18,7 @@ func (o Owner) Acquire(ctx context.Context, r locker.Request, length time.Durati
 	}
 	ctx, cancel := limit(ctx, r.Try)
 	defer cancel()
-	return o.either(ctx, o.change(reservation.Renew, length), queuedCheck, func(ctx context.Context) error {
+	return o.either(ctx, o.change(reservation.Renew, length), func(ctx context.Context) error {
 		return o.visit(ctx, o.request(r, reservation.ToBegin), func(v locker.Visit) error {
 			return v.Reserve(ctx, o.change(reservation.Begin, length))
 		})
@@ -28,7 +28,7 @@ func (o Owner) Acquire(ctx context.Context, r locker.Request, length time.Durati
 // Renew sets the time that is left of the reservation (L4).
 func (o Owner) Renew(ctx context.Context, length time.Duration) error {
 	c := o.change(reservation.Renew, length)
-	return o.either(ctx, c, stepCheck, func(ctx context.Context) error {
+	return o.either(ctx, c, func(ctx context.Context) error {
 		return o.under(ctx, func(v locker.Visit) error { return v.Reserve(ctx, c) })
 	})
 }
@@ -36,7 +36,7 @@ func (o Owner) Renew(ctx context.Context, length time.Duration) error {
 // Release removes the reservation, and reports whether the owner had it.
 func (o Owner) Release(ctx context.Context) (had bool, err error) {
 	had = true
-	err = o.either(ctx, o.change(reservation.Remove, 0), stepCheck, func(ctx context.Context) error {
+	err = o.either(ctx, o.change(reservation.Remove, 0), func(ctx context.Context) error {
 		found, err := o.remove(ctx)
 		had = found || err != nil
 		return err
@@ -54,14 +54,9 @@ func (o Owner) Step(ctx context.Context, r locker.Request) (locker.Hold, error) 
 // stepCheck is how often an owner looks for a running step while its visit waits.
 const stepCheck = 5 * time.Second
 
-// queuedCheck is the time to which stepCheck grows in Acquire. Many callers may wait there for long, and
-// each look costs a view of their whole queue.
-const queuedCheck = time.Minute
-
 // either makes a change within a running step, or else calls visit. A visit has to wait for the end of
-// a step, and the step itself may be waiting for this call. So either keeps looking for a step, with pauses
-// that grow to longest.
-func (o Owner) either(ctx context.Context, c reservation.Change, longest time.Duration, visit func(context.Context) error) error {
+// a step, and the step itself may be waiting for this call.
+func (o Owner) either(ctx context.Context, c reservation.Change, visit func(context.Context) error) error {
 	if o.inStep(ctx, c) {
 		return nil
 	}
@@ -70,7 +65,7 @@ func (o Owner) either(ctx context.Context, c reservation.Change, longest time.Du
 	var checks sync.WaitGroup
 	checks.Go(func() {
 		defer cancel()
-		for pause := stepCheck; !done && backoff.Sleep(ctx, pause); pause = min(2*pause, longest) {
+		for !done && backoff.Sleep(ctx, stepCheck) {
 			done = o.inStep(ctx, c)
 		}
 	})

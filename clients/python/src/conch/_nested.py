@@ -24,7 +24,7 @@ from typing import NamedTuple
 from ._calls import ask
 from ._client import OPEN_TIME, Client
 from ._clock import now
-from ._errors import ConchError, NotAcquired, Taken
+from ._errors import ConchError, NotAcquired
 from ._grant import Grant, Held
 from ._green import is_patched
 from ._label import label_or_default
@@ -53,11 +53,14 @@ def enter_block(hold: Held, is_job: bool) -> None:
 
 def _caller() -> object:
     """Return what identifies the present task or, outside a task, the present thread."""
+    return os.getpid(), threading.get_ident(), id(_task())
+
+
+def _task() -> object:
     try:
-        task = asyncio.current_task()
+        return asyncio.current_task()
     except RuntimeError:
-        task = None
-    return os.getpid(), threading.get_ident(), id(task)
+        return None
 
 
 def _stack() -> Iterator[FrameType]:
@@ -92,6 +95,9 @@ class Request:
         self._lock, self._label, self._share = want["lock"], want["label"], _asked(want["share"])
         self._name = normal(self._lock)
         self._tries, self._endless, self._is_job = end <= now(), end == math.inf, is_job
+        # A task or a greenlet usually has its time limit outside the call.
+        self._may_have_limit = _task() is not None or is_patched()
+        self.is_blocked = False  # It says that guard has cancelled the request.
         self._own: list[Held] = []
         self._job: Held | None = None
         for block in _blocks.get():
@@ -101,7 +107,6 @@ class Request:
             if hold.has_ended() or block.caller != _caller():
                 continue
             # A pool may use the thread for other work while a generator's block is suspended.
-            # A greenlet usually has its time limit outside the call.
             if block.is_job or not is_patched() and any(f is hold.block for f in _stack()):
                 self._own.append(hold)
             if block.is_job:
@@ -111,7 +116,7 @@ class Request:
     async def guard(self, client: Client) -> AsyncIterator[None]:
         """Surround the request, and make it fail if it would wait for itself."""
         kept = self._job.kept if isinstance(self._job, Grant) else None
-        if self._job and not self._share.fits_beside([_asked(kept)]):
+        if self._job and (self._tries or not self._share.fits_beside([_asked(kept)])):
             raise self._itself()
         maybe_in_job = await self._check_job(client)
         around = _holds("CONCH_HELD_BY", self._name) if self._endless else []
@@ -120,14 +125,12 @@ class Request:
             watch = spawn(self._cancel_if_blocked(client, around, asyncio.current_task()))
         try:
             yield
-        except NotAcquired as error:
+        except NotAcquired:
             if maybe_in_job:
                 raise _inside_job(self._lock) from None
-            if self._job and isinstance(error, Taken):
-                raise self._itself() from None
             raise
         except asyncio.CancelledError:
-            if watch and watch.done() and watch.result():
+            if self.is_blocked:
                 raise self._itself() from None
             raise
         finally:
@@ -160,8 +163,8 @@ class Request:
 
     async def _cancel_if_blocked(
         self, client: Client, around: list[tuple[str, str]], request: asyncio.Task[object] | None
-    ) -> bool:
-        """Cancel a request that waits for a hold around it, and report whether it was cancelled."""
+    ) -> None:
+        """Cancel a request that waits for a hold around it, or warn if the wait may yet end."""
         await asyncio.sleep(_FIRST_LOOK)
         awaited = {token for process, token in around if _tie(process) == _Tie.AWAITED}
         label = self._label or label_or_default(client.settings.label)
@@ -171,13 +174,17 @@ class Request:
             holders = seen.get("sharers") or [seen.get("holder", {})]
             outer = [_shown(h) for h in holders if h.get("token") in tokens]
             # The request cannot overtake those ahead of the first waiter that looks like it.
+            # Outside a job it waits for them, because they may give up.
             queue = [(_shown(w), w.get("label")) for w in seen.get("waiters", [])]
             own = self._share, label
-            ahead = queue[: queue.index(own)] if own in queue else []
+            ahead = queue[: queue.index(own)] if self._job and own in queue else []
             if not all(share.fits_beside(outer) for share, _ in [own, *ahead]):
-                return request.cancel()
+                if self._may_have_limit and not self._job:
+                    client.log.warn(str(self._itself()))
+                else:
+                    self.is_blocked = request.cancel()
+                return
             await asyncio.sleep(_NEXT_LOOK)
-        return False
 
     async def _look(self, client: Client) -> Message:
         """Return the view of the lock with the silent peers, or {}."""

@@ -146,8 +146,15 @@ class Owner:
         """Wait for the lock and reserve it (L2)."""
 
         async def begin() -> bool:
-            async with nested.guard(self.client):
-                await self.visit(TO_BEGIN, end, lambda visit: self.write(visit, BEGIN, length, end))
+            try:
+                async with nested.guard(self.client):
+                    await self.visit(TO_BEGIN, end, lambda v: self.write(v, BEGIN, length, end))
+            except ConchError:
+                if nested.is_blocked:  # The hold around the call may be the owner's own step.
+                    with contextlib.suppress(NotReserved):
+                        await self.renew(length, end)
+                        return True
+                raise
             return True
 
         await allow_reservations(self.client, self.lock, 0, end)

@@ -1,5 +1,6 @@
 """The Python program of TestNesting. It has the arguments and the output of the Go program."""
 
+import asyncio
 import contextlib
 import sys
 
@@ -7,11 +8,18 @@ import conch
 
 lock, kind, own, wait, share = sys.argv[1:]
 of_kind = {"plain": {}, "lease": {"lease": 300}, "step": {"owner": "build-17"}}[kind]
-seconds = {"endless": None, "limited": 2, "try": 0}[wait]
+seconds = {"endless": None, "limited": 2, "wrapped": 2, "try": 0}[wait]
+
+
+async def wrapped():
+    async with conch.AsyncConch() as client:
+        await asyncio.wait_for(client.lock(lock), seconds)
 
 
 def request(client):
-    if share == "reserve":
+    if wait == "wrapped":
+        asyncio.run(wrapped())
+    elif share == "reserve":
         client.reservation(lock).acquire(60, wait=seconds)
     else:
         how = {"": {}, "same": of_kind, "reader": {"shared": True}}[share]
@@ -27,5 +35,7 @@ with conch.Conch() as client:
         try:
             request(client)
             print("granted")
+        except asyncio.TimeoutError:
+            print("timed out")
         except conch.ConchError as error:
             print({conch.Taken: "taken", conch.NotAcquired: "timed out"}.get(type(error), error))
