@@ -76,6 +76,9 @@ func (c *Cluster) Edit(ctx context.Context, e Edit, by audit.Author) (r Result, 
 	switch {
 	case e.Token != 0:
 		r, err = c.atHolder(ctx, e)
+		for fault.IsAnswer(ctx, err, fault.ErrAskAgain) { // See guardPause. An edit with a token has no order to check.
+			r, err = c.atHolder(ctx, e)
+		}
 		if errors.Is(err, fault.ErrNoteUncertain) && e.Kind == ReadNote { // A sharer cannot tell, but nobody writes beside it.
 			return c.readNote(ctx, e.Lock)
 		}

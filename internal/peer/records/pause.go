@@ -124,3 +124,42 @@ func (c *Cluster) tryHolder(ctx context.Context, o *order, holder *view.Holder) 
 	})
 	return r, err
 }
+
+var errPauseChanged = fault.Errorf(fault.ErrAskAgain, "the job was paused or resumed while this call waited for the holder: try again")
+
+// guardPause returns a wrapper for the hold of an edit. A frozen holder can delay a pause or resume
+// long after its order was checked, so the edit fails if the stored pause changes from now on.
+func (l Local) guardPause(e Edit) func(locker.Hold) locker.Hold {
+	if e.Kind != Pause && e.Kind != Resume {
+		return func(h locker.Hold) locker.Hold { return h }
+	}
+	found := l.storedPause(e.Lock)
+	return func(h locker.Hold) locker.Hold {
+		return pauseGuard{h, func() bool { return l.storedPause(e.Lock) != found }}
+	}
+}
+
+// storedPause returns the newest pause that this peer knows, without asking the voters.
+func (l Local) storedPause(lock string) memo.StoredPause {
+	m, err := memo.Decode([]byte(l.Node.Look(lock).Memo.Text))
+	if err != nil { // The edit itself reports a damaged memo.
+		return memo.StoredPause{}
+	}
+	return m.StoredPause()
+}
+
+// pauseGuard is a hold that refuses to write once the pause has changed.
+type pauseGuard struct {
+	locker.Hold
+	changed func() bool
+}
+
+// Remember implements locker.Hold.
+func (g pauseGuard) Remember(ctx context.Context, change func(*memo.Memo) error) error {
+	return g.Hold.Remember(ctx, func(m *memo.Memo) error {
+		if g.changed() {
+			return errPauseChanged
+		}
+		return change(m)
+	})
+}

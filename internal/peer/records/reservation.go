@@ -91,7 +91,9 @@ func (c *Cluster) visit(ctx context.Context, lock string, token algo.Token, f fu
 func (l Local) Reserve(ctx context.Context, lock string, token algo.Token, change reservation.Change) error {
 	need := node.Present
 	if change.Action == reservation.Close || change.Action == reservation.Remove {
-		need = node.Seen // A frozen step must not prevent these. If one is lost, the lock only stays reserved.
+		// A frozen step must not prevent these. If the step has moved instead, its next peer can overwrite
+		// the change, and the reservation then stays open.
+		need = node.Seen
 	}
 	h, err := l.Node.HoldOf(ctx, lock, token, need)
 	if err != nil {
