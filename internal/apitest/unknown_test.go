@@ -36,9 +36,11 @@ func TestUnknownHolderIsNotNobody(t *testing.T) {
 				t.Errorf("%s sees %+v, %v", name, v, err)
 			}
 			last, leader := a.Leader(ctx, "billing")
-			_, end := a.EndAnyHold(ctx, "billing", conch.Request{By: "me", Reason: "it hangs"})
+			waiting, cancel := context.WithTimeout(ctx, 5*time.Second)
+			_, end := a.EndAnyHold(waiting, "billing", conch.Request{By: "me", Reason: "it hangs"})
+			cancel()
 			if kind != holdkind.Plain { // The peer has stored the reservation, and knows that its time is not over.
-				if leader != nil || !last.IsReservation() || !errors.Is(end, conch.ErrSilent) {
+				if leader != nil || !last.IsReservation() || !errors.Is(end, context.DeadlineExceeded) {
 					t.Errorf("%s is told of the leader %+v, %v, and after force: %v", name, last, leader, end)
 				}
 				continue

@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/text/age"
 	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
@@ -144,8 +145,8 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 
 // forceUnlock makes the call. A reservation cannot change until the lease of a killed step has ended, so a
 // peer that answers other calls and has a majority gets that much more time.
-func (o *steerOptions) forceUnlock(ctx context.Context, c *client.Client) (view.Holder, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
+func (o *steerOptions) forceUnlock(parent context.Context, c *client.Client) (view.Holder, error) {
+	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	limit := time.AfterFunc(exit.AnswerTime, func() { cancel(exit.ErrStopped) })
 	defer limit.Stop()
@@ -154,7 +155,21 @@ func (o *steerOptions) forceUnlock(ctx context.Context, c *client.Client) (view.
 			limit.Reset(2*s.TTL + exit.AnswerTime)
 		}
 	}).Stop()
-	return c.ForceUnlock(ctx, o.lock, conch.Force{Token: conch.Token(o.token), Now: o.now}, o.request)
+	h, err := c.ForceUnlock(ctx, o.lock, conch.Force{Token: conch.Token(o.token), Now: o.now}, o.request)
+	if errors.Is(err, exit.ErrStopped) {
+		err = cmp.Or(missingMajority(parent, c), err)
+	}
+	return h, err
+}
+
+// missingMajority explains the timeout of a forced unlock if the peer has no majority, and is nil otherwise.
+func missingMajority(ctx context.Context, c *client.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if h, err := c.Health(ctx); err == nil && !h.Majority && h.Reason != "" {
+		return fault.Errorf(exit.ErrStopped, "%s. A forced unlock needs a majority of the voters: try again when they are back", h.Reason)
+	}
+	return nil
 }
 
 // endedReservation says what conch unlock has done to a reserved lock.
