@@ -1,6 +1,7 @@
 package gate_test
 
 import (
+	"errors"
 	"log/slog"
 	"regexp"
 	"strings"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/holdkind"
 )
 
@@ -94,5 +97,47 @@ func TestForcedRunIsRecordedAsSuch(t *testing.T) {
 		if !c.lock(c.at("c"), conch.Once("k")).Unfinished() {
 			t.Error("the next run does not learn that the work was cut short")
 		}
+	})
+}
+
+func TestRepeatedRemovalIsLoggedOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		log := make(reservationLog, 100)
+		c := cluster{holdkind.Step.Cluster(t, 3, func(cfg *conch.Config) {
+			cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		}), t}
+		log.want(t, "lock=first")
+		c.want(c.at("a").Reservation("build").Acquire(c.soon(), time.Hour), nil)
+		v := c.visit(reservation.ToVisit)
+		pass(time.Second)
+		const hop = 50 * time.Millisecond
+		env.Open(c.Cluster).Delay(hop, hop)
+		time.AfterFunc(2*hop-time.Millisecond, func() { c.setFull(true, "a", "b", "c") }) // between the two writes
+		c.want(v.Reserve(c.soon(), change(reservation.Remove)), conch.ErrNotesFull)
+		log.want(t, "is not confirmed")
+		c.setFull(false, "a", "b", "c")
+		pass(ttl)
+		c.want(v.Release(), nil)
+
+		v = c.visit(reservation.ToVisit)
+		removed := make(chan error)
+		for range 2 {
+			go func() { removed <- v.Reserve(c.soon(), change(reservation.Remove)) }()
+		}
+		c.want(errors.Join(<-removed, <-removed), nil)
+		log.want(t, "was released")
+	})
+}
+
+func TestForceWaitsForAMajority(t *testing.T) {
+	run(t, func(c cluster) {
+		c.want(c.at("a").Reservation("build").Acquire(c.soon(), time.Hour), nil)
+		c.Cut("a")
+		pass(2 * ttl)
+		time.AfterFunc(3*ttl, func() { c.Heal() })
+		_, err := c.Peer("a").ForceUnlock(c.within(time.Minute), "x", conch.Force{Now: true}, operator)
+		c.want(err, nil)
+		c.lock(c.at("b"))
 	})
 }

@@ -53,12 +53,15 @@ func (h *Hold) recordChange(c reservation.Change, written *reservation.Reservati
 }
 
 // logRemoval tells an operator why a reserved lock has become free. These are warnings, because a member
-// logs nothing below that by default. The audit log reports a forced removal.
-func (h *Hold) logRemoval(c reservation.Change, r *reservation.Reservation) {
+// logs nothing below that by default. The audit log reports a forced removal. A write that has failed may
+// still free the lock, so it gets a line of its own.
+func (h *Hold) logRemoval(c reservation.Change, r *reservation.Reservation, failure error) {
 	warn := func(text string, attrs ...any) {
 		h.node.cfg.Logger.Warn(text, append([]any{"lock", h.name, "token", uint64(r.Token), "holder", r.Label}, attrs...)...)
 	}
 	switch {
+	case failure != nil:
+		warn("the removal of a reservation is not confirmed", "by", cmp.Or(c.By, h.about.Label), "expired", c.Nonce != 0, "error", failure)
 	case c.Nonce != 0:
 		warn("a reservation has expired", "length", r.Length)
 	case c.Ended != "", strings.HasPrefix(c.Owner, reservation.LeasePrefix):

@@ -92,11 +92,15 @@ func (h *Hold) Reserve(ctx context.Context, c reservation.Change) error {
 	if h.recordChange(c, written); !c.Removes(written) {
 		return nil
 	}
-	h.logRemoval(c, written)
-	return h.Remember(ctx, func(m *memo.Memo) error {
-		m.Reservation = nil
+	found := false // Another call in this hold may have been faster.
+	err = h.Remember(ctx, func(m *memo.Memo) error {
+		found, m.Reservation = m.Reservation != nil, nil
 		return nil
 	})
+	if found {
+		h.logRemoval(c, written, err)
+	}
+	return err
 }
 
 // mayReserve returns why the hold cannot make a change, or nil. A visit makes only one, so a call that
