@@ -21,7 +21,7 @@ type Advice struct {
 // what to do, and Command is empty.
 type Action struct {
 	To      string `json:"to"`      // such as "To run it again"
-	Command string `json:"command"` // for a shell; COMMAND stands for the job's own command
+	Command string `json:"command"` // for a shell, or empty; COMMAND stands for the job's own command, and TOKEN for its hold's token
 }
 
 // Explain returns the Advice in one line, such as "export failed on web2 at 03:00 UTC (exit code 2). To

@@ -39,7 +39,7 @@ func pauseCommand() *cobra.Command {
 			"end. If that wait times out, the pause stands. To stop a job everywhere, pause it with\n" +
 			"--no-wait, and then end its run with conch unlock --force.\n\n" + editHelp,
 		Example: "  conch jobs pause export --for 2h --reason 'the database is being moved'\n" +
-			"  conch jobs pause export --no-wait && conch unlock export --force --reason 'it does harm'",
+			"  conch jobs pause export --no-wait && conch unlock export --force --token 17 --reason 'it does harm'",
 		Args: cobra.MatchAll(exit.Args("a job"), o.check, func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("for") && (o.length < time.Second || o.length > period.Longest) {
 				return fmt.Errorf("--for %s is out of range: use 1s to 366 days, or omit it to pause the job until you resume it", o.length)
