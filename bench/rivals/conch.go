@@ -33,7 +33,7 @@ func conchEmbedded() system {
 			if err := allUp(ctx, peer, len(at)-1); err != nil {
 				return nil, err
 			}
-			return func() (locker, error) { return conchClient{peer.Mutex, held[*conch.Hold]{}}, nil }, nil
+			return func() (locker, error) { return conchClient{peer.Mutex, held[*conch.Hold]{}, nil}, nil }, nil
 		},
 	}
 }
@@ -44,15 +44,20 @@ func conchServed() system {
 		name:    "Conch through a peer",
 		promise: "the same, with three `conch peer` and package `client`. Holds that last have tickets, so they outlive their peer",
 		serve:   serveConch,
-		join: func(at []string, process int, ttl time.Duration) (func() (locker, error), error) {
-			return func() (locker, error) {
-				c, err := dialConch(at[process], ttl)
-				if err != nil {
-					return nil, err
-				}
-				return conchClient{c.Mutex, held[*conch.Hold]{}}, nil
-			}, nil
-		},
+		join:    joinConch(),
+	}
+}
+
+// joinConch makes clients that take their locks through a peer, with the options.
+func joinConch(options ...conch.Option) func([]string, int, time.Duration) (func() (locker, error), error) {
+	return func(at []string, process int, ttl time.Duration) (func() (locker, error), error) {
+		return func() (locker, error) {
+			c, err := dialConch(at[process], ttl)
+			if err != nil {
+				return nil, err
+			}
+			return conchClient{c.Mutex, held[*conch.Hold]{}, options}, nil
+		}, nil
 	}
 }
 
@@ -120,13 +125,21 @@ func dialConch(socket string, ttl time.Duration) (*client.Client, error) {
 	return client.Dial(context.Background(), client.Config{Addr: "unix:" + socket, TTL: ttl})
 }
 
-// serveConch builds the command and starts three peers.
-func serveConch(dir string, n *network) (servers, []string, error) {
-	program := filepath.Join(dir, "conch")
+func buildConch(dir string) (program string, _ error) {
+	program = filepath.Join(dir, "conch")
 	build := exec.Command("go", "build", "-o", program, "./cmd/conch")
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
-		return nil, nil, fmt.Errorf("go build ./cmd/conch: %w\n%s", err, out)
+		return "", fmt.Errorf("go build ./cmd/conch: %w\n%s", err, out)
+	}
+	return program, nil
+}
+
+// serveConch builds the command and starts three peers.
+func serveConch(dir string, n *network) (servers, []string, error) {
+	program, err := buildConch(dir)
+	if err != nil {
+		return nil, nil, err
 	}
 	at, err := n.addresses(processes)
 	if err != nil {
@@ -169,12 +182,13 @@ func serveConch(dir string, n *network) (servers, []string, error) {
 }
 
 type conchClient struct {
-	mutex func(string) *conch.Mutex
-	held  held[*conch.Hold]
+	mutex   func(string) *conch.Mutex
+	held    held[*conch.Hold]
+	options []conch.Option
 }
 
 func (c conchClient) Lock(ctx context.Context, lock string) error {
-	hold, err := c.mutex(lock).Lock(ctx)
+	hold, err := c.mutex(lock).Lock(ctx, c.options...)
 	if err == nil {
 		c.held[lock] = hold
 	}
@@ -182,7 +196,7 @@ func (c conchClient) Lock(ctx context.Context, lock string) error {
 }
 
 func (c conchClient) Taken(ctx context.Context, lock string) error {
-	_, err := c.mutex(lock).TryLock(ctx)
+	_, err := c.mutex(lock).TryLock(ctx, c.options...)
 	if errors.Is(err, conch.ErrNotAcquired) {
 		return nil
 	}

@@ -155,6 +155,9 @@ func (b *bench) many(c *cluster, t task, clients int) ([]loop, error) {
 // crash kills the process of a holder whose lease is 2 s, and times the waiter.
 func (b *bench) crash(c *cluster, _ int) error {
 	const ttl, limit = 2 * time.Second, 20 * time.Second
+	if c.longLease {
+		return nil
+	}
 	for round := range b.rounds {
 		if err := c.connect(1, ttl); err != nil {
 			return err
