@@ -51,12 +51,14 @@ func wrongCommand(words []string) string {
 	if err != nil || cmd == root {
 		return "there is no such command"
 	}
-	for _, word := range rest {
+	for i, word := range rest {
 		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
 		name = strings.TrimRight(name, ".,:)'\"")
 		switch {
 		case word == "--":
 			return ""
+		case word == "'conch": // the script of -c
+			return wrongCommand(rest[i+1:])
 		case strings.HasPrefix(word, "--") && !hasFlag(cmd, name), strings.HasPrefix(word, "-") && len(name) == 1 && cmd.Flags().ShorthandLookup(name) == nil:
 			return "there is no flag " + word
 		}

@@ -52,7 +52,7 @@ var alwaysUsed = map[string]string{
 	"jobs":        "addr json check runs",
 	"jobs pause":  "for no-wait",
 	"note get":    "addr wait json",
-	"prune":       "addr by reason json notes jobs all",
+	"prune":       "addr by reason json notes jobs released all",
 	"backup":      "addr by reason",
 	"restore":     "addr by reason json ahead-of-clock",
 	"acquire":     "label try",
