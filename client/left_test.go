@@ -167,7 +167,7 @@ func TestWriteByTokenAfterMove(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := depart(t, step)
 				start, ctx := time.Now(), t.Context()
-				at := func(ms time.Duration) { <-time.After(time.Until(start.Add(ms * time.Millisecond))) }
+				at := func(ms int) { <-time.After(time.Until(start.Add(time.Duration(ms) * time.Millisecond))) }
 				read, wrote := make(chan error, 1), make(chan error, 1)
 				go func() {
 					_, err := d.hold.Note(ctx)

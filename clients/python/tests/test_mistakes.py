@@ -27,7 +27,7 @@ MISTAKES = [
     ("locks_that_are_in_use", "_executor", "if future.cancelled():", "if True:"),
     ("without_a_reference", "_base", "tenure.run = self, run", "tenure.run = None, run"),
     ("a_block_cannot_take", "_nested", "self._job = hold", "pass"),
-    ("has_left_its_job", "_nested", "self._tries or ", ""),
+    ("has_left_its_job", "_nested", "looks = self._tries or ", "looks = "),
     ("an_old_answer", "_failover", "if e.call <= h.since:", "if False:"),
     ("it_replays", "_failover", 'e.kind == "let-go" and e.move == h.move', 'e.kind == "let-go"'),
     ("before_the_next_keep_alive", "_session", "await self._say_farewells(link)", "pass"),

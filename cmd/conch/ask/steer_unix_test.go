@@ -74,28 +74,8 @@ func seeAndSteer(t *testing.T, addr string, kind holdkind.Kind) {
 		}
 		return out + err
 	}
-	watch := exec.Command(os.Args[0], "why", "x", "--watch", "--json", "--addr", addr)
-	pipe, err := watch.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := watch.Start(); err != nil {
-		t.Fatal(err)
-	}
-	lines := bufio.NewScanner(pipe)
-	until := func(what string, so func(l view.Lock) bool) {
-		t.Helper()
-		for lines.Scan() {
-			var v view.View
-			if err := json.Unmarshal(lines.Bytes(), &v); err != nil {
-				t.Fatalf("%v: %s", err, lines.Text())
-			}
-			if so(v.Lock("x")) {
-				return
-			}
-		}
-		t.Fatalf("why --watch has ended without %s", what)
-	}
+	until, stop := watchWhy(t, addr)
+	defer stop()
 	asked := filepath.Join(t.TempDir(), "asked")
 	flags, canAsk := kind.Flags(), kind.AskError() == nil
 	if canAsk {
@@ -146,11 +126,39 @@ func seeAndSteer(t *testing.T, addr string, kind holdkind.Kind) {
 	if err != nil || strings.Count(string(text), "it hangs") != audited {
 		t.Errorf("the audit log: %s, %v", text, err)
 	}
-	watch.Process.Signal(os.Interrupt)
-	for lines.Scan() {
+}
+
+// watchWhy follows the lock x with conch why --watch. The function until waits for a view that fits.
+func watchWhy(t *testing.T, addr string) (until func(what string, so func(view.Lock) bool), stop func()) {
+	watch := exec.Command(os.Args[0], "why", "x", "--watch", "--json", "--addr", addr)
+	pipe, err := watch.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
 	}
-	if err := watch.Wait(); err != nil {
-		t.Errorf("why --watch: %v", err)
+	if err := watch.Start(); err != nil {
+		t.Fatal(err)
+	}
+	lines := bufio.NewScanner(pipe)
+	until = func(what string, so func(l view.Lock) bool) {
+		t.Helper()
+		for lines.Scan() {
+			var v view.View
+			if err := json.Unmarshal(lines.Bytes(), &v); err != nil {
+				t.Fatalf("%v: %s", err, lines.Text())
+			}
+			if so(v.Lock("x")) {
+				return
+			}
+		}
+		t.Fatalf("why --watch has ended without %s", what)
+	}
+	return until, func() {
+		_ = watch.Process.Signal(os.Interrupt)
+		for lines.Scan() {
+		}
+		if err := watch.Wait(); err != nil {
+			t.Errorf("why --watch: %v", err)
+		}
 	}
 }
 
