@@ -177,6 +177,10 @@ func TestHasMoved(t *testing.T) {
 			t.Errorf("%s: got %t", tree, got)
 		}
 	}
+	// The command has started a helper, and has then become timeout.
+	if !hasMoved([]process{{pid: 1, group: 1}, {pid: 2, parent: 1}, {pid: 3, parent: 1, group: 1}}, 1, 0) {
+		t.Error("an earlier child hides the move")
+	}
 }
 
 func TestExecDropsNoHandler(t *testing.T) {

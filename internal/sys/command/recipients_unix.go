@@ -36,8 +36,11 @@ func isWrapper(name string) bool {
 // hasMoved reports whether a command that shared its caller's group has made a group of its own for
 // its work, as timeout does. Another runner also leaves the shared group, but its child stays there.
 func hasMoved(job []process, command, shared int) bool {
+	hasChildIn := func(group int) bool {
+		return slices.ContainsFunc(job, func(p process) bool { return p.parent == command && p.group == group })
+	}
 	return command != shared && slices.ContainsFunc(job, func(p process) bool { return p.group == command }) &&
-		!slices.ContainsFunc(job, func(p process) bool { return p.parent == command && p.group == shared })
+		(hasChildIn(command) || !hasChildIn(shared))
 }
 
 // audience is a job at one moment, with the reactions of its processes to one signal.
