@@ -151,7 +151,8 @@ async def _ask_recent(client: Client, method: str, timeout: float, fields: Messa
     except ConchError as error:
         if not (name := unknown_field(error)):
             raise
-        raise refusal("unimplemented", f"the peer is too old for {name}, so upgrade it") from None
+        purpose = "to prune released locks" if name == "released" else f"for {name}"
+        raise refusal("unimplemented", f"the peer is too old {purpose}, so upgrade it") from None
 
 
 def _job(job: Message) -> Job:
@@ -228,12 +229,7 @@ def pruning(
         fields["olderThan"] = f"{seconds:.3f}s"
 
     async def prune() -> Pruned:
-        try:
-            answer = await ask(client, "Records/Prune", _PRUNE_TIME, **fields)
-        except ConchError as error:
-            if unknown_field(error) == "released":
-                error.args = ("the peer is too old to prune released locks, so upgrade it",)
-            raise
+        answer = await _ask_recent(client, "Prune", _PRUNE_TIME, fields)
         return Pruned(answer.get("removed", 0), answer.get("busy", 0))
 
     return prune
