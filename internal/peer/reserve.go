@@ -65,13 +65,20 @@ func (p *Peer) AllowReservationsFor(ctx context.Context, by audit.Author, lease 
 
 // ReserveInStep implements reserved.Source.
 func (p *Peer) ReserveInStep(ctx context.Context, lock string, step algo.Token, c reservation.Change) error {
+	noStep := fault.Errorf(fault.ErrNotHeld, "no step runs with token %d", step)
+	switch {
+	case step == 0 && p.gate.Lacks(ctx, lock, c.Selector):
+		return fault.ErrNotReserved
+	case step == 0:
+		return noStep
+	}
 	v, err := p.board.Look(ctx, lock)
 	if err != nil {
 		return err
 	}
 	h := v.Lock(lock).Holder
 	if h == nil || h.IsReservation() || algo.Token(h.Token) != step {
-		return fault.Errorf(fault.ErrNotHeld, "no step runs with token %d", step)
+		return noStep
 	}
 	c.By = cmp.Or(c.By, p.label)
 	return p.Records.Reserve(ctx, lock, *h, c)

@@ -207,6 +207,21 @@ def test_a_step_that_a_view_has_missed(one, other, proxy, name, monkeypatch):
     assert_free(other, name)
 
 
+def test_a_queued_acquire_reads_the_queue_once(one, other, proxy, name, monkeypatch):
+    monkeypatch.setattr(_owner, "_STEP_CHECK", 0.01)
+    theirs = other.reservation(name)
+    theirs.acquire(HOUR)
+    views = len(proxy.seen("Get"))
+    waiter = threading.Thread(target=one.reservation(name).acquire, args=(HOUR,))
+    waiter.start()
+    try:
+        proxy.await_call("Reserve", 3)
+        assert len(proxy.seen("Get")) == views + 1
+    finally:
+        theirs.release()
+        waiter.join()
+
+
 def test_an_endless_acquire_in_a_step_that_a_view_has_missed(one, proxy, name):
     mine = one.reservation(name)
     mine.acquire(HOUR)

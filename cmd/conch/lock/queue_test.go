@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,24 +21,25 @@ import (
 	"github.com/conchlock/conch/internal/testkit/holdkind"
 )
 
-// countingConn counts the messages from a peer.
+// countingConn counts the messages from a peer, and their bytes.
 type countingConn struct {
 	net.Conn
-	reads *atomic.Int64
+	reads, bytes *atomic.Int64
 }
 
 func (c countingConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	c.reads.Add(1)
+	c.bytes.Add(int64(n))
 	return n, err
 }
 
-func countingClient(t *testing.T, c *conchtest.Cluster, reads *atomic.Int64) *client.Client {
+func countingClient(t *testing.T, c *conchtest.Cluster, reads, bytes *atomic.Int64) *client.Client {
 	t.Helper()
 	world := env.Open(c)
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		conn, err := world.DialService(ctx, "a")
-		return countingConn{conn, reads}, err
+		return countingConn{conn, reads, bytes}, err
 	}
 	remote, err := client.New(env.On(client.Config{Addr: "unix:a"}, env.Client{Clock: world.Now, Dial: dial}))
 	if err != nil {
@@ -91,7 +93,7 @@ func TestWaiterIsNotSentTheQueue(t *testing.T) {
 						during <- reads.Load()
 					}()
 					words := strings.Fields(line)
-					err := waitAsCommand(ctx, countingClient(t, c, &reads), words[0], append(words[1:], kind.Flags()...))
+					err := waitAsCommand(ctx, countingClient(t, c, &reads, new(atomic.Int64)), words[0], append(words[1:], kind.Flags()...))
 					const keepAlives = 5 // at most, in those three seconds
 					if n := <-during; !errors.Is(err, context.Canceled) || watches && n < changes || !watches && n > keepAlives {
 						t.Errorf("the command has read %d messages during %d changes of the queue: %v", n, changes, err)
@@ -99,5 +101,28 @@ func TestWaiterIsNotSentTheQueue(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestQueuedAcquireCostsTheSameInAnyQueue(t *testing.T) {
+	bytesBehind := func(waiters int) (during int64) {
+		synctest.Test(t, func(t *testing.T) {
+			c := holdkind.Lease.Cluster(t, 1)
+			holdkind.Step.Mutex(t, c.Peer("a"), "x")
+			for range waiters {
+				go func() { _, _ = c.Peer("a").Mutex("x").Lock(t.Context()) }()
+			}
+			var bytes atomic.Int64
+			remote := countingClient(t, c, new(atomic.Int64), &bytes)
+			go func() { _ = waitAsCommand(t.Context(), remote, "acquire", nil) }()
+			<-time.After(time.Second)
+			bytes.Store(0)
+			<-time.After(time.Minute)
+			during = bytes.Load()
+		})
+		return during
+	}
+	if short, long := bytesBehind(1), bytesBehind(60); short == 0 || long > short*11/10 {
+		t.Errorf("in a minute, the command has read %d bytes behind 1 waiter, and %d behind 60", short, long)
 	}
 }

@@ -24,7 +24,8 @@ type Source interface {
 	// AllowReservations sets the cluster's mark if it is missing (L10). It first checks the length of a
 	// long lease, unless that is 0. A try gives up after MarkTime.
 	AllowReservations(ctx context.Context, lock string, lease time.Duration, try bool) error
-	// ReserveInStep makes a change within the hold that has a token, at any peer.
+	// ReserveInStep makes a change within the hold that has a token, at any peer. With the token 0 it
+	// always fails: with fault.ErrNotReserved if the owner is known not to have had the lock a moment ago.
 	ReserveInStep(ctx context.Context, lock string, step algo.Token, c reservation.Change) error
 	// Look is that of conch.Peer.
 	Look(ctx context.Context, lock string) (view.View, error)

@@ -2,12 +2,14 @@ package reserved
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
@@ -66,7 +68,7 @@ func (o Owner) either(ctx context.Context, c reservation.Change, visit func(cont
 	checks.Go(func() {
 		defer cancel()
 		for !done && backoff.Sleep(ctx, stepCheck) {
-			done = o.inStep(ctx, c)
+			done = o.mayHaveStep(ctx, c) && o.inStep(ctx, c)
 		}
 	})
 	err := visit(ctx)
@@ -75,6 +77,13 @@ func (o Owner) either(ctx context.Context, c reservation.Change, visit func(cont
 		return nil
 	}
 	return err
+}
+
+// mayHaveStep spares an owner that is still in the queue the view of inStep, which lists that whole queue.
+func (o Owner) mayHaveStep(ctx context.Context, c reservation.Change) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return !errors.Is(o.from.ReserveInStep(ctx, o.Lock, 0, c), fault.ErrNotReserved)
 }
 
 // inStep reports whether it has made a change within a running step.

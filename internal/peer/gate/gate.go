@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/conchlock/conch/internal/hold/locker"
@@ -32,6 +33,7 @@ type Gate struct {
 	room   room
 
 	obstacles chan obstacle
+	questions sync.Map // the latest *question for each lock
 }
 
 // New returns the gate of a node. The caller runs Expire.

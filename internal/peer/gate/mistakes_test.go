@@ -45,6 +45,8 @@ func TestMistakes(t *testing.T) {
 		{"L10 a reservation begins without the mark", ".", "NoReservationWithoutTheMark", "../node/Hold.mayReserve", "c.Action == reservation.Begin", "false"},
 		{"L12 a result does not wait", ".", "JobRidesOutAnOutage", "../../../Hold.record", "h.run.outlasts", "false"},
 		{"L12 a refused write is not repeated", ".", "RunOutlastsRefusedWrites", owner + "/Insist", "patience == 0", "patience >= 0"},
+		{"L5 an answer from before the call lets a former owner skip the line", ".", "AnswerFromBeforeACallIsNotShared", "Gate.reservationSince", "q.asked.After(since) && ", ""},
+		{"L5 each waiter asks the voters", ".", "WaitersShareTheirQuestions", "Gate.reservationSince", "< shareTime", "< 0"},
 		{"L4 a renewal waits for its warning", owner, "UnreadWarningsDelayNothing", owner + "/hold.renewAndWarn", `h.warn("cannot`, `<-h.warn("cannot`},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "5m", m.pkg)

@@ -180,17 +180,31 @@ class Owner:
 
         A visit waits for the end of a step, and the step itself may be waiting for this call.
         """
-        visiting = None
-        try:
-            while not await self._in_step(action, length):
-                visiting = visiting or start(visit())
-                await asyncio.wait([visiting], timeout=_STEP_CHECK)
-                if visiting.done():
-                    return visiting.result()
+        if await self._in_step(action, length):
             return True
+        visiting, checking = start(visit()), start(self._await_step(action, length))
+        try:
+            await asyncio.wait([visiting, checking], return_when=asyncio.FIRST_COMPLETED)
+            return checking.result() if checking.done() else visiting.result()
         finally:
-            if visiting:
-                visiting.cancel()
+            visiting.cancel()
+            checking.cancel()
+
+    async def _await_step(self, action: str, length: float) -> bool:
+        """Repeat _in_step until it has succeeded."""
+        while True:
+            await asyncio.sleep(_STEP_CHECK)
+            if await self._may_own(action, length) and await self._in_step(action, length):
+                return True
+
+    async def _may_own(self, action: str, length: float) -> bool:
+        """Spare an owner that is still in the queue a view, which lists that whole queue."""
+        try:  # Without a token, the call changes nothing.
+            change = self._change(action, length)
+            await ask(self.client, "Locks/Reserve", OPEN_TIME, lock=self.lock, **change)
+        except ConchError as error:
+            return not isinstance(error, NotReserved)
+        return True
 
     async def _in_step(self, action: str, length: float) -> bool:
         """Make a change within a running step, and report whether that has succeeded."""
