@@ -3,6 +3,7 @@ package virtual
 import (
 	"context"
 	"net"
+	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/peer/board"
@@ -11,13 +12,17 @@ import (
 
 // Peers ask each other for views and records with the real calls of package transport, over pipes.
 
-func (e *endpoint) Views(self board.Local) board.Carrier {
-	e.views.Answer(self)
+// serveCalls opens the port at which the peer answers calls until Close.
+func (e *endpoint) serveCalls(ttl time.Duration) {
 	port := NewListener()
-	e.stopCalls = e.views.Serve(port, e.ttl)
+	e.stopCalls = e.views.Serve(port, ttl)
 	e.world.mu.Lock()
 	defer e.world.mu.Unlock()
 	e.world.callPorts[e.self] = port
+}
+
+func (e *endpoint) Views(self board.Local) board.Carrier {
+	e.views.Answer(self)
 	return e.views
 }
 
