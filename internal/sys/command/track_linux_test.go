@@ -16,12 +16,17 @@ func TestKeeperFindsSession(t *testing.T) {
 	t.Parallel()
 	r := startRun(t, nil, "env", "-i", mark(t), "setsid", "-fw", "sh", "-c", `sleep 1.2; (sleep 1000 & echo $!); echo $$; exec sleep 1000`)
 	orphan, leader := r.pid(), r.pid()
-	// A keeper that looks while the runner is still dying finds the work without having noted it.
+	// A keeper that looks while the runner or the command is still dying finds the work without having noted it.
 	// Among the runner's children, only the keeper leads a session.
 	all := processes()
 	keeper := all[slices.IndexFunc(all, func(p process) bool { return p.parent == r.Process.Pid && p.session == p.pid })].pid
-	_ = unix.Kill(keeper, unix.SIGSTOP)
+	command := all[slices.IndexFunc(all, func(p process) bool { return p.pid == leader })].parent
+	for _, pid := range []int{r.Process.Pid, keeper} { // A running runner would continue its keeper.
+		_ = unix.Kill(pid, unix.SIGSTOP)
+		eventually(t, "the process stops", func() bool { return state(pid) == 'T' })
+	}
 	r.signal(unix.SIGKILL)
+	dies(t, command)
 	eventually(t, "the runner has no children", func() bool {
 		return !slices.ContainsFunc(processes(), func(p process) bool { return p.parent == r.Process.Pid })
 	})
