@@ -89,6 +89,8 @@ func TestAdviceWorks(t *testing.T) {
 	const removed = joinedWeb1 + atWeb1 + "remove web2; "
 	// A machine that has not finished joining has used no incarnation of the present version.
 	const neverRan = joinedWeb1 + atWeb1 + "invite >/dev/null; "
+	// This state is made only once: after a join, web1 calls the address, and conch init ends before it is killed.
+	const killedInit = "conch init >said & until grep -q Checking said; do sleep 0.05; done; kill -9 $!; wait; mv .conch founding;"
 	for name, state := range map[string]struct {
 		make     string
 		running  bool
@@ -96,7 +98,7 @@ func TestAdviceWorks(t *testing.T) {
 		mayFound bool // It belongs to no cluster, so conch init is its user's choice.
 	}{
 		"new":                 {make: "true", mayFound: true},
-		"founding":            {make: "conch init >said & until grep -q Checking said; do sleep 0.05; done; kill -9 $!; wait; rm said", alone: true},
+		"founding":            {make: "test -d founding || { " + killedInit + " }; cp -a founding .conch", alone: true},
 		"joining":             {make: neverRan + unsummed + "rm .conch/web2/state.db; sed -i s/joined/joining/" + web2Keys},
 		"member":              {make: joinedWeb1},
 		"running member":      {make: joinedWeb1, running: true},
