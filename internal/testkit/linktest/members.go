@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"log/slog"
 	"runtime"
+	"runtime/pprof"
 	"slices"
 	"strings"
 	"sync"
@@ -174,21 +175,32 @@ func removeWaits(t *testing.T, n Network) {
 	up(a, b)
 	b.Send("a", 1)
 	<-blocked
-	began, removed := make(chan struct{}), make(chan struct{}, 1)
+	removed := make(chan struct{}, 1)
 	go func() {
-		close(began)
 		a.Remove("b") // says whether a call is under way
 		removed <- struct{}{}
 	}()
-	<-began
-	for range 10_000 { // a timer would not do: who waits for a mutex holds up a bubble's time
-		if runtime.Gosched(); len(removed) > 0 {
-			t.Error("Remove returns while packets are handed over")
-			break
-		}
+	for len(removed) == 0 && !removeIsBlocked() {
+		runtime.Gosched()
+	}
+	if len(removed) > 0 {
+		t.Error("Remove returns while packets are handed over")
 	}
 	close(free)
 	<-removed
+}
+
+// removeIsBlocked reports whether the call of Remove in removeWaits is blocked. It reads the stacks,
+// because synctest.Wait does not return while a goroutine waits for a mutex.
+func removeIsBlocked() bool {
+	var stacks strings.Builder
+	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2) // A Builder does not fail.
+	for stack := range strings.SplitSeq(stacks.String(), "\n\n") {
+		if strings.Contains(stack, ".removeWaits.") && strings.Contains(stack, ".Remove(") {
+			return strings.Contains(stack, "[sync.") || strings.Contains(stack, "[chan ")
+		}
+	}
+	return false
 }
 
 // always adds and removes what neither is added nor removed.
