@@ -54,7 +54,9 @@ func TestStrangers(t *testing.T) {
 		if d := time.Since(begun); d > 5*time.Second {
 			t.Errorf("close took %v", d)
 		}
-		silent.Close()
+		if silent != nil { // -run may have left out its subtest.
+			_ = silent.Close()
+		}
 	}()
 	n.lead("a", tr.Addr().String())
 	a.WaitUp("b")
