@@ -34,12 +34,15 @@ type Gate struct {
 
 	obstacles chan obstacle
 	questions sync.Map // the latest *question for each lock
+
+	mu      sync.Mutex        // guards missing, and makes openQuestion atomic
+	missing map[string]uint64 // by lock, the nonce of an obstacle that the voters were found to lack
 }
 
 // New returns the gate of a node. The caller runs Expire.
 func New(n *node.Node, voters Voters) *Gate {
 	return &Gate{
-		node: n, voters: voters, obstacles: make(chan obstacle, maxObstacles),
+		node: n, voters: voters, obstacles: make(chan obstacle, maxObstacles), missing: make(map[string]uint64),
 		room: room{limit: quota.Limit{Max: maxReserved, Kept: keptReserved}, clients: make(map[string]int)},
 	}
 }
@@ -142,7 +145,7 @@ func (c *caller) judge(ctx context.Context, h *node.Hold) (*node.Hold, error) {
 	if err == nil {
 		switch err = c.Claim.Admit(r); {
 		case errors.Is(err, reservation.ErrReserved):
-			c.report(obstacle{c.lock, r.Nonce})
+			c.report(c.lock, r.Nonce)
 		case errors.Is(err, fault.ErrNotReserved) && c.Claim.Visits() && c.node.Reserves():
 			outrankFailedWrites(ctx, h)
 		case err == nil && r == nil && c.Claim.Purpose == reservation.ToBegin:

@@ -41,12 +41,14 @@ func TestMistakes(t *testing.T) {
 		{"L4 a renewal within a step shortens", ".", "CallsInsideAStep", rules + "/Change.renew", "max(", "min("},
 		{"L4 a plain hold renews", ".", "FailedBeginIsNotRenewedInAPlainHold", rules + "/Change.renew", "w.Claim.Purpose == Plain", "false"},
 		{"L6 a restart forgets the timers", ".", "RestartsEndNoReservation", "../node/Start", "n.timeMemo(&setup.Memos[i])", "_ = i"},
-		{"L6 no voter times the memo before a refused write", ".", "ReservationEndsAfterARefusedWrite", "Gate.ensureTimed", "claim.Selects(stored)", "claim.Selects(stored) || true"},
+		{"L6 no voter times the memo before a refused write", ".", "ReservationEndsAfterARefusedWrite", "Gate.ensureTimed", "!claim.Selects(stored)", "!claim.Selects(stored) && false"},
+		{"L6 a released reservation gets a visit", ".", "RefusedCallerCausesNoVisitAfterTheRelease", "Gate.ensureTimed", "!lacking || !o.untimed", "!lacking"},
+		{"L6 a missing reservation is forgotten at once", ".", "RareTriesEndAnUntimedReservation", "Gate.ensureTimed", "lacking && !o.untimed", "false"},
 		{"L10 a reservation begins without the mark", ".", "NoReservationWithoutTheMark", "../node/Hold.mayReserve", "c.Action == reservation.Begin", "false"},
 		{"L12 a result does not wait", ".", "JobRidesOutAnOutage", "../../../Hold.record", "h.run.outlasts", "false"},
 		{"L12 a refused write is not repeated", ".", "RunOutlastsRefusedWrites", owner + "/Insist", "patience == 0", "patience >= 0"},
-		{"L5 an answer from before the call lets a former owner skip the line", ".", "AnswerFromBeforeACallIsNotShared", "Gate.reservationSince", "q.asked.After(since) && ", ""},
-		{"L5 each waiter asks the voters", ".", "WaitersShareTheirQuestions", "Gate.reservationSince", "< shareTime", "< 0"},
+		{"L5 an answer from before the call lets a former owner skip the line", ".", "AnswerFromBeforeACallIsNotShared", "Gate.openQuestion", "q.asked.After(since) && ", ""},
+		{"L5 each waiter asks the voters", ".", "WaitersShareTheirQuestions", "Gate.openQuestion", "< shareTime", "< 0"},
 		{"L4 a renewal waits for its warning", owner, "UnreadWarningsDelayNothing", owner + "/hold.renewAndWarn", `h.warn("cannot`, `<-h.warn("cannot`},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "^Test"+m.test+"$", "5m", m.pkg)

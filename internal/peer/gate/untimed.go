@@ -12,39 +12,53 @@ import (
 // After a refused write, relay goes on with the memo before it, although the voters' disks may take the
 // refused one later. Then no voter times the reservation that keeps callers out, and their requests keep
 // relay from reading the disks again. So the gate writes such a reservation back (L6).
+//
+// The voters also lack a reservation that has just been released, and a visit could then make a try of
+// the free lock fail. So the gate writes only if the reservation keeps a caller out after their answer.
 
 // obstacle is a reservation that has kept a caller out.
 type obstacle struct {
-	lock  string
-	nonce uint64
+	lock    string
+	nonce   uint64
+	untimed bool // The voters lacked the reservation before the caller was kept out.
 }
 
-// maxObstacles is how many may wait for checkObstacles.
-const maxObstacles = 64
+const (
+	// maxObstacles is how many may wait for checkObstacles.
+	maxObstacles = 64
+	// maxMissing bounds Gate.missing. A lock that is evicted needs one more report.
+	maxMissing = 4096
+)
 
-// report never blocks. A report that is dropped comes again with the next request for the lock.
-func (g *Gate) report(o obstacle) {
+// report must be called within the hold that has read the reservation, and never blocks. A report that
+// is dropped comes again with the next request for the lock.
+func (g *Gate) report(lock string, nonce uint64) {
+	g.mu.Lock()
+	missing, found := g.missing[lock]
+	g.mu.Unlock()
 	select {
-	case g.obstacles <- o:
+	case g.obstacles <- obstacle{lock, nonce, found && missing == nonce}:
 	default:
 	}
 }
 
-// checkObstacles calls ensureTimed for the reports, at most once in maxCheck for each lock, until ctx ends.
+// checkObstacles calls ensureTimed for the reports until ctx ends. In maxCheck, each lock gets at most
+// one call for an untimed obstacle, and one for any other.
 func (g *Gate) checkObstacles(ctx context.Context) {
 	var checks sync.WaitGroup
 	defer checks.Wait()
-	var recent sync.Map // by lock
+	var recent sync.Map
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case o := <-g.obstacles:
-			if _, found := recent.LoadOrStore(o.lock, true); found {
+			key := obstacle{lock: o.lock, untimed: o.untimed}
+			if _, found := recent.LoadOrStore(key, true); found {
 				continue
 			}
 			checks.Go(func() {
-				defer recent.Delete(o.lock)
+				defer recent.Delete(key)
 				ctx, cancel := context.WithTimeout(ctx, maxCheck)
 				defer cancel()
 				g.ensureTimed(ctx, o)
@@ -54,15 +68,40 @@ func (g *Gate) checkObstacles(ctx context.Context) {
 	}
 }
 
-// ensureTimed writes a reservation back unchanged if the voters store another one, or none.
+// ensureTimed acts if the voters store another reservation, or none. It writes an untimed obstacle back
+// unchanged, and only remembers any other.
 func (g *Gate) ensureTimed(ctx context.Context, o obstacle) {
 	claim := reservation.Claim{Purpose: reservation.ToVisit, Selector: reservation.Selector{Nonce: o.nonce}}
-	if stored, err := g.voters.Reservation(ctx, o.lock); err != nil || claim.Selects(stored) {
+	stored, err := g.voters.Reservation(ctx, o.lock)
+	if err != nil {
+		return
+	}
+	lacking := !claim.Selects(stored)
+	g.setMissing(o, lacking && !o.untimed)
+	if !lacking || !o.untimed {
 		return
 	}
 	c := caller{g, o.lock, locker.Request{Unlisted: true, Claim: claim}}
 	if h, err := c.enter(ctx); err == nil {
-		_ = h.Remember(ctx, func(*memo.Memo) error { return nil }) // The next report tries again.
+		_ = h.Remember(ctx, func(*memo.Memo) error { return nil }) // Later reports try again.
 		_ = h.Release()
 	}
+}
+
+// setMissing sets whether the next report of a reservation is untimed. Entries do not expire, because
+// that report may come days later.
+func (g *Gate) setMissing(o obstacle, missing bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.missing, o.lock)
+	if !missing {
+		return
+	}
+	if len(g.missing) == maxMissing {
+		for lock := range g.missing {
+			delete(g.missing, lock)
+			break
+		}
+	}
+	g.missing[o.lock] = o.nonce
 }
