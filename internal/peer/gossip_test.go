@@ -52,12 +52,32 @@ func (s *search) Leave() error {
 	return nil
 }
 
-func TestVotersChangeWithGossip(t *testing.T) {
+func (g *gossip) configure(cfg *conch.Config) {
+	cfg.Peers, cfg.Discovery, cfg.Voters, cfg.Managed = nil, g, []string{"a", "b", "c"}, cfg.Name < "x"
+	cfg.Advertise = virtual.Addr(cfg.Name)
+}
+
+func TestVoterThatLeavesBeforeItsLinkEndsIsForgotten(t *testing.T) {
 	g := &gossip{present: make(map[string]*search)}
-	found := func(cfg *conch.Config) {
-		cfg.Peers, cfg.Discovery, cfg.Voters, cfg.Managed = nil, g, []string{"a", "b", "c"}, cfg.Name < "x"
-		cfg.Advertise = virtual.Addr(cfg.Name)
-	}
+	run(t, func(c *cluster) {
+		pass(3 * ttl)
+		if err := g.present["c"].Leave(); err != nil {
+			c.t.Fatal(err)
+		}
+		pass(ttl)
+		c.become("a", "ab")
+		if !c.knows("a", "c") {
+			c.t.Fatal("c is forgotten while its link works")
+		}
+		c.Crash(c.peers["c"]) // Closing the peer would repeat the news.
+		if pass(3 * ttl); c.knows("a", "c") {
+			c.t.Error("c is not forgotten")
+		}
+	}, g.configure)
+}
+
+func TestVotersChangeWithGossip(t *testing.T) {
+	found := (&gossip{present: make(map[string]*search)}).configure
 	run(t, func(c *cluster) {
 		for _, name := range []string{"d", "e", "f", "x"} {
 			c.install(name, name, found)
