@@ -143,9 +143,10 @@ func (c *caller) enter(ctx context.Context) (*node.Hold, error) {
 func (c *caller) judge(ctx context.Context, h *node.Hold) (*node.Hold, error) {
 	r, err := c.read(ctx, h)
 	if err == nil {
-		switch err = c.Claim.Admit(r); {
-		case errors.Is(err, reservation.ErrReserved):
+		if err = c.Claim.Admit(r); err != nil && r != nil {
 			c.report(c.lock, r.Nonce)
+		}
+		switch {
 		case errors.Is(err, fault.ErrNotReserved) && c.Claim.Visits() && c.node.Reserves():
 			outrankFailedWrites(ctx, h)
 		case err == nil && r == nil && c.Claim.Purpose == reservation.ToBegin:

@@ -47,26 +47,51 @@ func TestRefusedCallerCausesNoVisitAfterTheRelease(t *testing.T) {
 	}
 }
 
-// The former owner's attempts keep relay's token in use, and only the rival's tries cause reports.
+// leaveUntimed leaves a closed reservation of 30 s in relay's token, and none on the voters' disks.
+func (c cluster) leaveUntimed() {
+	c.want(c.at("a").Reservation("build").Acquire(c.soon(), 30*time.Second), nil)
+	v := c.visit(reservation.ToVisit)
+	c.want(v.Reserve(c.soon(), change(reservation.Close)), nil)
+	pass(time.Second) // All three voters store the close, not only a majority.
+	c.setFull(true, "a", "b", "c")
+	c.want(v.Remember(c.soon(), func(m *memo.Memo) error { m.Reservation = nil; return nil }), conch.ErrNotesFull)
+	pass(time.Second)
+	c.want(v.Release(), nil)
+	c.setFull(false, "a", "b", "c")
+}
+
+// The former owner's visits keep relay's token in use, and only the rival's tries cause reports.
 func TestRareTriesEndAnUntimedReservation(t *testing.T) {
 	run(t, func(c cluster) {
-		c.want(c.at("a").Reservation("build").Acquire(c.soon(), 30*time.Second), nil)
-		v := c.visit(reservation.ToVisit)
-		c.want(v.Reserve(c.soon(), change(reservation.Close)), nil)
-		pass(time.Second) // All three voters store the close, not only a majority.
-		c.setFull(true, "a", "b", "c")
-		c.want(v.Remember(c.soon(), func(m *memo.Memo) error { m.Reservation = nil; return nil }), conch.ErrNotesFull)
-		pass(time.Second)
-		c.want(v.Release(), nil)
-		c.setFull(false, "a", "b", "c")
+		c.leaveUntimed()
 		for range 2 {
-			for range 60 {
-				c.tries(c.at("a"), conch.ErrNotReserved, conch.WithOwner("build"))
-				pass(time.Second)
-			}
+			c.visitFor(60)
 			c.tries(c.at("b"), conch.ErrTaken)
 		}
-		for range 35 {
+		c.visitFor(35)
+		c.tries(c.at("b"), nil)
+	})
+}
+
+// visitFor takes a visit every second, unless the reservation has ended.
+func (c cluster) visitFor(seconds int) {
+	visit := locker.Request{Claim: reservation.Claim{Purpose: reservation.ToVisit, Selector: build}}
+	for range seconds {
+		h, err := env.Open(c.Peer("a")).Acquire(c.soon(), "x", visit)
+		if err != nil {
+			c.want(err, conch.ErrNotReserved)
+			return
+		}
+		c.want(h.Release(), nil)
+		pass(time.Second)
+	}
+}
+
+// The former owner's attempts keep relay's token in use, and the rival tries only once.
+func TestRefusedStepsEndAnUntimedReservation(t *testing.T) {
+	run(t, func(c cluster) {
+		c.leaveUntimed()
+		for range 60 {
 			c.tries(c.at("a"), conch.ErrNotReserved, conch.WithOwner("build"))
 			pass(time.Second)
 		}
