@@ -3,7 +3,6 @@ package client_test
 import (
 	"crypto/x509"
 	"errors"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -66,12 +65,7 @@ func TestCredentialAndAddress(t *testing.T) {
 }
 
 func TestRemoteClientIsNotToldToStartAPeer(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = l.Close()
-	_, err = client.Dial(t.Context(), client.Config{Credential: credentialFor(t, l.Addr().String())})
+	_, err := client.Dial(t.Context(), client.Config{Credential: credentialFor(t, addresses(t, 1)["p0"])})
 	if !errors.Is(err, client.ErrNoPeer) || !strings.Contains(err.Error(), "connection refused; check that the peer runs") {
 		t.Errorf("got %v", err)
 	}

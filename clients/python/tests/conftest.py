@@ -38,7 +38,7 @@ def running(binary, names, *flags, make=Cluster):
             cluster.start(*names)
             yield cluster
         finally:
-            cluster.stop()
+            cluster.close()
 
 
 @pytest.fixture(scope="session")

@@ -27,14 +27,19 @@ def until(condition, what=""):
     return result
 
 
-def free_ports(n):
-    """Return ports below those that the kernel gives to connections, so that they stay free."""
-    ports = set()
-    while len(ports) < n:
-        port = random.randrange(10000, 32768)
-        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            ports.add(port)
-    return list(ports)
+def claim_address(stack):
+    """Return a free address that no other test gets until the exit stack closes.
+
+    The claim is a listener on the next port, as in internal/lab/loopback. Both ports lie below
+    those that the kernel gives to connections.
+    """
+    for _ in range(1000):
+        port = random.randrange(10000, 30000, 2)
+        with contextlib.suppress(OSError):
+            stack.enter_context(socket.create_server(("127.0.0.1", port + 1)))
+            socket.create_server(("127.0.0.1", port)).close()
+            return f"127.0.0.1:{port}"
+    raise AssertionError("found no free port")
 
 
 class Cluster:
@@ -42,9 +47,9 @@ class Cluster:
 
     def __init__(self, binary, directory, names, flags):
         self.binary, self.dir, self.flags = binary, Path(directory), flags
-        ports = iter(free_ports(2 * len(names)))
-        self.listen = {name: f"127.0.0.1:{next(ports)}" for name in names}
-        self.tcp = {name: f"127.0.0.1:{next(ports)}" for name in names}
+        self.claims = contextlib.ExitStack()
+        self.listen = {name: claim_address(self.claims) for name in names}
+        self.tcp = {name: claim_address(self.claims) for name in names}
         self.addr = {name: f"unix:{self.dir}/{name}.sock" for name in names}
         self.all = ",".join(self.addr.values())
         self.processes = {}
@@ -74,6 +79,11 @@ class Cluster:
         for process in self.processes.values():
             process.kill()
             process.wait()
+
+    def close(self):
+        """Stop the peers, and leave their ports to other tests."""
+        self.stop()
+        self.claims.close()
 
     def run(self, command, *args, at="a"):
         """Run a command of conch that asks a peer."""

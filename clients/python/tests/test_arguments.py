@@ -7,7 +7,7 @@ from datetime import timedelta
 from zoneinfo import ZoneInfo
 
 import pytest
-from peers import until
+from peers import claim_address, until
 
 import conch
 from conch import _arguments, _link
@@ -75,19 +75,18 @@ def test_a_zone_without_a_name(one, name):
         one.lock(name, every="day", zone=datetime.timezone(timedelta(hours=1)))
 
 
-def test_the_admin_port(new_cluster):
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        address = probe.getsockname()
-    new_cluster("a", "--admin", f"127.0.0.1:{address[1]}")
+def test_the_admin_port(new_cluster, cleanup):
+    address = claim_address(cleanup)
+    host, port = address.split(":")
+    new_cluster("a", "--admin", address)
 
     def listens():
         with socket.socket() as probe:
-            return probe.connect_ex(address) == 0
+            return probe.connect_ex((host, int(port))) == 0
 
     until(listens)
     with pytest.raises(conch.NoPeer, match="not the client port") as caught:
-        conch.Conch(f"127.0.0.1:{address[1]}")
+        conch.Conch(address)
     assert "upgrade" not in str(caught.value)
 
 

@@ -54,7 +54,7 @@ def founded(binary, names):
             cluster.start(names[0])
             yield cluster
         finally:
-            cluster.stop()
+            cluster.close()
 
 
 @pytest.fixture(scope="module")

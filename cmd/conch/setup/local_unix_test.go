@@ -4,7 +4,6 @@ package setup
 
 import (
 	"errors"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/peer/join"
 	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/internal/sys/statedir"
@@ -111,14 +111,13 @@ func TestLocalIsRefusedOnAMember(t *testing.T) {
 // A local cluster asks for a credential only if it can issue one.
 func TestLocalAdminAddress(t *testing.T) {
 	t.Parallel()
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := loopback.Free(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	free.Close()
 	for flags, codes := range map[string]map[string]int{
-		"":                                {"/metrics": 200, "/ui/": 200, "/debug/pprof/": 404},
-		"--serve " + free.Addr().String(): {"/metrics": 403, "/ui/": 403, "/debug/pprof/": 403},
+		"":                   {"/metrics": 200, "/ui/": 200, "/debug/pprof/": 404},
+		"--serve " + free[0]: {"/metrics": 403, "/ui/": 403, "/debug/pprof/": 403},
 	} {
 		line := []string{"init", "--local", "--dir", system.ShortDir(t), "--admin", "127.0.0.1:0"}
 		p := child.Start(t, child.Self(append(line, strings.Fields(flags)...)...))

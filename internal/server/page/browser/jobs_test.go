@@ -2,7 +2,6 @@ package browser
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/conchlock/conch/internal/lab/loopback"
 )
 
 // withPast starts a cluster as users do, and gives it the jobs of testdata/past. The page is that of web1.
@@ -42,12 +43,11 @@ func withPast(t *testing.T, jobs int) *operated {
 
 func freeAddr(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	addrs, err := loopback.Free(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
-	return l.Addr().String()
+	return addrs[0]
 }
 
 // shell runs a script at web1.

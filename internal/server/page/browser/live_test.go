@@ -1,7 +1,6 @@
 package browser
 
 import (
-	"net"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -56,12 +55,7 @@ func TestAdminAddress(t *testing.T) {
 	dir := t.TempDir()
 	var peers []string
 	for _, name := range []string{"a", "b"} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		peers = append(peers, "--peer", name+"="+l.Addr().String())
-		l.Close()
+		peers = append(peers, "--peer", name+"="+freeAddr(t))
 	}
 	var address string
 	for _, name := range []string{"a", "b"} {

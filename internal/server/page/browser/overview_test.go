@@ -18,8 +18,9 @@ import (
 // operated is a cluster of three voters, of which c can be ended. The page is that of a.
 type operated struct {
 	*tab
-	dir  string
-	b, c *exec.Cmd
+	dir   string
+	addrs map[string]string
+	b, c  *exec.Cmd
 }
 
 func operate(t *testing.T) *operated {
@@ -30,17 +31,11 @@ func operate(t *testing.T) *operated {
 // operateWith adds a suffix to the names of the peers.
 func operateWith(t *testing.T, suffix string) *operated {
 	t.Helper()
-	o := &operated{dir: t.TempDir()}
+	o := &operated{dir: t.TempDir(), addrs: map[string]string{}}
 	var peers []string
 	for _, name := range []string{"a", "b", "c"} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		peers = append(peers, "--peer", name+suffix+"="+l.Addr().String())
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
-		}
+		o.addrs[name] = freeAddr(t)
+		peers = append(peers, "--peer", name+suffix+"="+o.addrs[name])
 	}
 	peer := func(name string) []string {
 		return append([]string{"peer", "--name", name + suffix, "--socket", filepath.Join(o.dir, name), "--admin", "127.0.0.1:0", "--log-level", "off"}, peers...)
@@ -178,7 +173,7 @@ func TestPeersFail(t *testing.T) {
 	o := operateWith(t, suffix)
 	row := func(peer, pattern string) {
 		t.Helper()
-		o.wait(fmt.Sprintf(`[...document.querySelectorAll("#members tbody tr")].some(r => /^%s\s+voter\s+%s\s+127.0.0.1:\d+$/s.test(r.innerText))`, peer+suffix, pattern))
+		o.wait(fmt.Sprintf(`[...document.querySelectorAll("#members tbody tr")].some(r => /^%s\s+voter\s+%s\s+%s$/s.test(r.innerText))`, peer+suffix, pattern, o.addrs[peer]))
 	}
 	pictures := func(name string) {
 		t.Helper()
