@@ -39,9 +39,8 @@ func restartAndWipe(t *testing.T, algorithm string, crash bool) {
 		<-time.After(time.Millisecond)
 		if crash {
 			c.Crash("a")
-		} else {
-			c.Stop("a")
 		}
+		c.Stop("a") // After a crash, Stop only waits until the peer has closed its files.
 		if run == 4 {
 			if err := os.RemoveAll(dir); err != nil {
 				t.Fatal(err)
