@@ -1,4 +1,4 @@
-/* Stand-ins for four things that Go needs, Windows 10 has, and Wine 8 lacks. wine.sh builds this file
+/* Stand-ins for five things that Go needs, Windows 10 has, and Wine 8 lacks. wine.sh builds this file
  * as bcryptprimitives.dll, which every Go program loads before anything else. */
 #include <winsock2.h>
 #include <windows.h>
@@ -120,6 +120,18 @@ static BOOL file_details(HANDLE file, FILE_INFO_BY_HANDLE_CLASS class, void *det
 	return TRUE;
 }
 
+/* 5. If a connection is reset before it is accepted, AcceptEx ends with "connection reset", and Go
+ * waits for the next connection. Wine reports "not connected", which would end the server. */
+static BOOL overlapped_result(SOCKET s, OVERLAPPED *overlapped, DWORD *size, BOOL wait, DWORD *flags) {
+	if (WSAGetOverlappedResult(s, overlapped, size, wait, flags))
+		return TRUE;
+	int error = WSAGetLastError(), listens = 0, room = sizeof listens;
+	if (error == WSAENOTCONN)
+		getsockopt(s, SOL_SOCKET, SO_ACCEPTCONN, (char *)&listens, &room);
+	WSASetLastError(listens ? WSAECONNRESET : error);
+	return FALSE;
+}
+
 /* Go finds all these functions with GetProcAddress. */
 static void *look_up(HMODULE module, char *name) {
 	static const struct {
@@ -129,6 +141,7 @@ static void *look_up(HMODULE module, char *name) {
 		{"NtSetInformationFile", set_information}, {"WSAIoctl", socket_ioctl}, {"WSASocketW", open_socket},
 		{"getsockname", socket_name}, {"bind", bind_socket}, {"connect", connect_socket}, {"GetAcceptExSockaddrs", accepted_addrs},
 		{"GetFileAttributesExW", path_attributes}, {"GetFileInformationByHandle", file_attributes}, {"GetFileInformationByHandleEx", file_details},
+		{"WSAGetOverlappedResult", overlapped_result},
 	};
 	void *real = GetProcAddress(module, name);
 	if (IS_INTRESOURCE(name))

@@ -1,6 +1,7 @@
 package transport_test
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"runtime"
@@ -208,6 +209,31 @@ func TestSlowHandshake(t *testing.T) {
 		}
 		peers[0].WaitUp("b")
 	}
+}
+
+// A caller that gives up before its connection is accepted must not end the listener.
+func TestResetBeforeAccept(t *testing.T) {
+	t.Parallel()
+	n := resettingNetwork{newNetwork(t)}
+	a, _ := linktest.Start(t, n, linktest.Config("a", 1), false)
+	b, _ := linktest.Start(t, n, linktest.Config("b", 1), false)
+	a.WaitUp("b")
+	b.WaitUp("a")
+}
+
+// resettingNetwork leaves a connection that was reset in the backlog of each new transport.
+type resettingNetwork struct{ *network }
+
+func (n resettingNetwork) Transport(cfg link.Config, stray bool) linktest.Transport {
+	created := n.network.Transport(cfg, stray)
+	conn, err := net.Dial("tcp", n.Address(created))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	if err := errors.Join(conn.(*net.TCPConn).SetLinger(0), conn.Close()); err != nil {
+		n.t.Fatal(err)
+	}
+	return created
 }
 
 // newSecureNetwork is a network on which connections are encrypted.
