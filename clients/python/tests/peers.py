@@ -35,11 +35,13 @@ def claim_address(stack):
     """
     for _ in range(1000):
         port = random.randrange(10000, 30000, 2)
-        with contextlib.suppress(OSError):
+        try:
             stack.enter_context(socket.create_server(("127.0.0.1", port + 1)))
             socket.create_server(("127.0.0.1", port)).close()
             return f"127.0.0.1:{port}"
-    raise AssertionError("found no free port")
+        except OSError as error:
+            last = error
+    raise AssertionError(f"found no free port: {last}")
 
 
 class Cluster:

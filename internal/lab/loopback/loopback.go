@@ -20,7 +20,7 @@ var claims sync.Map
 // Free returns n loopback addresses that nobody listens on. They lie below the
 // ports that systems give to outgoing connections, or the first peers' own
 // connections might take the port of one that has yet to start. No other caller
-// gets them, even while a peer is down: Linux has a host for each call, and
+// gets them, even while a peer is down: Linux has a random host for each call, and
 // other systems keep the ports claimed until the process ends.
 func Free(n int) ([]string, error) {
 	if runtime.GOOS == "linux" {
