@@ -105,6 +105,7 @@ need_test_tools() {
 		need ip iproute2
 		need haproxy
 		need nft nftables
+		need sudo
 		need systemd-analyze systemd
 		need_promtool
 	fi

@@ -23,7 +23,7 @@
 // Under qemu-user, which has no subreapers, orphans are found as the keeper finds them.
 // Not found are processes that others start on the command's behalf (cron, at,
 // systemd-run, docker, a server that was asked to). What runs as another user
-// (sudo) cannot be killed by us; it gets what the terminal sends, and is in
+// (sudo) cannot be killed by us; it gets what the terminal sends and what sudo passes on, and is in
 // Result.Left if it outlives the hold.
 //
 // If we are stopped (SIGSTOP, a debugger) or killed, a [keeper] does it in our place.
@@ -159,7 +159,7 @@ type Result struct {
 	// Background is a process that was still waited for after the command had ended, when
 	// Spec.MaxTime or a signal ended the run. Otherwise it is nil.
 	Background *Process
-	// Immune are the processes that Spec.MaxTime could not end, because they belong to another user.
+	// Immune are the processes that have outlived SIGKILL, because they belong to another user.
 	Immune []Process
 	// Left are the processes that could not be ended before the hold did.
 	Left []Process

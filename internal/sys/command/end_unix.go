@@ -4,7 +4,6 @@ package command
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -58,7 +57,6 @@ func (r *runner) limitTime(now time.Time) time.Time {
 	if !r.result.TimedOut {
 		r.result.TimedOut, r.timeUp = true, now
 		r.noteBackground()
-		r.findImmune()
 		r.sendAll(unix.SIGTERM)
 		if r.lasts() {
 			r.sendAll(unix.SIGCONT) // A stopped process cannot handle SIGTERM.
@@ -66,9 +64,6 @@ func (r *runner) limitTime(now time.Time) time.Time {
 	}
 	if at := r.timeUp.Add(r.spec.KillAfter); now.Before(at) {
 		return at
-	}
-	if r.killedAt.IsZero() {
-		r.findImmune() // The command may have started others since SIGTERM.
 	}
 	return r.kill(now)
 }
@@ -83,13 +78,15 @@ func (r *runner) noteBackground() {
 	}
 }
 
-// findImmune adds the processes that we may not signal to the result.
-func (r *runner) findImmune() {
-	for _, p := range r.tree.survey() {
-		if one := (Process{p.pid, p.name}); unix.Kill(p.pid, 0) == unix.EPERM && !slices.Contains(r.result.Immune, one) {
-			r.result.Immune = append(r.result.Immune, one)
+// reportSurvivors warns of the processes that have outlived SIGKILL, and sets Result.Immune.
+func (r *runner) reportSurvivors() {
+	survivors := r.tree.survey()
+	for _, p := range survivors {
+		if unix.Kill(p.pid, 0) == unix.EPERM {
+			r.result.Immune = append(r.result.Immune, Process{p.pid, p.name})
 		}
 	}
+	r.warn(fmt.Sprintf("cannot kill %s", names(survivors)))
 }
 
 // attend ends those that the command has left behind, if the user wants that, and
@@ -135,7 +132,7 @@ func (r *runner) kill(now time.Time) time.Time {
 	if r.killedAt.Add(leftAfter).Before(now) { // another user's, or in the kernel's hands
 		if !r.saidStuck {
 			r.saidStuck = true
-			r.warn(fmt.Sprintf("cannot kill %s", names(r.tree.survey())))
+			r.reportSurvivors()
 		}
 		return now.Add(10 * killEvery)
 	}

@@ -243,6 +243,9 @@ func TestKeeperTold(t *testing.T) {
 		if least, most := before-(after-before)+int64(rest-margin), after+int64(rest-margin/2); got.Until < least || got.Until > most {
 			t.Errorf("%v are left, and it kills after %v", rest, time.Duration(got.Until-before))
 		}
+		if got.Grace <= 0 || got.Grace >= margin/2 {
+			t.Errorf("the lease ends %v after the kill, and sudo gets %v", margin/2, got.Grace)
+		}
 		if until := again.Sub(now); until > rest/2 || until < rest/5 {
 			t.Errorf("%v are left, and it is told again after %v", rest, until)
 		}

@@ -36,6 +36,8 @@ type job struct {
 	Group  int    // the command's; 0: nobody is in it, and the number may become somebody else's
 	Until  int64  // when to kill everybody, by monotonic; 0: not by time
 
+	Grace time.Duration // how long sudo may live after Until; the lease lasts longer
+
 	Started   uint64 // the command's, as in process
 	Session   int    // the runner's, which has other processes than the job's
 	OnlyChild bool   // The runner had no children before the command, so every orphan that it adopts is the job's.
@@ -113,6 +115,7 @@ func (k *keeper) tell(now, deadline time.Time, margin time.Duration) time.Time {
 		from := monotonic() // A stall between the two readings can only make the keeper early.
 		rest := time.Until(deadline)
 		k.job.Until = from + int64(rest-margin/2) // The runner comes first.
+		k.job.Grace = margin / 4
 		k.again = now.Add(max(deadline.Sub(now)/3, killEvery))
 	}
 	line, _ := json.Marshal(k.job)
@@ -217,7 +220,12 @@ func (j job) end(seen tracker, gone bool) {
 		return // nothing was begun
 	}
 	killed, reported, quiet := make(map[int]bool), false, 0
+	var k killer
+	defer k.pending.Wait()
+	k.findSudos(seen.known) // The group may be killed before the next look.
 	kill := func(list []process) {
+		k.findSudos(list)
+		deadline := j.sudoDeadline(monotonic())
 		for _, p := range list {
 			if !killed[p.pid] {
 				quiet = 0
@@ -227,7 +235,7 @@ func (j job) end(seen tracker, gone bool) {
 				reported = true
 			}
 			killed[p.pid] = true
-			unix.Kill(p.pid, unix.SIGKILL)
+			k.kill(p, deadline)
 		}
 	}
 	seen.killKnown(&j, gone, kill)

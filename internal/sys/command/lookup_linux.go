@@ -30,6 +30,12 @@ func lookUp(pid int) (process, bool) {
 	return p, groupErr == nil && sessionErr == nil
 }
 
+// lives reports whether a process that was seen earlier has not ended yet.
+func (p process) lives() bool {
+	now, ok := lookUp(p.pid)
+	return ok && !now.dead && now.identity() == p.identity()
+}
+
 // startOf returns when a process was started, or 0 if that is unknown.
 func startOf(pid int) uint64 {
 	p, _ := lookUp(pid)

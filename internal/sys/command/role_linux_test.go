@@ -56,6 +56,7 @@ type report struct {
 	Warning string `json:",omitempty"`
 	Lost    bool
 	Left    []Process
+	Immune  []Process
 	Code    int
 	Signal  int
 	Err     string
@@ -173,6 +174,7 @@ func roleRun() int {
 		}
 	}
 	spec := Spec{Args: os.Args[1:], Shell: os.Getenv("COMMAND_SHELL") != "", CommandOnly: os.Getenv("COMMAND_ONLY") != "", KillAfter: after, Keeper: []string{"keeper"}}
+	spec.MaxTime, _ = time.ParseDuration(os.Getenv("COMMAND_MAX_TIME"))
 	spec.SignalGroup = os.Getenv("COMMAND_SIGNAL_GROUP") != ""
 	if os.Getenv("COMMAND_EARLY") != "" {
 		spec.Listening = interruptSelf
@@ -203,7 +205,7 @@ func roleRun() int {
 	}
 	before, goroutines := holdings(), runtime.NumGoroutine()
 	result := c.Run(ctx, hold, strings.Fields(os.Getenv("COMMAND_ENV"))...)
-	r := report{Lost: result.Lost, Left: result.Left, Code: result.Code, Signal: int(result.Signal), Spare: time.Until(hold.Deadline())}
+	r := report{Lost: result.Lost, Left: result.Left, Immune: result.Immune, Code: result.Code, Signal: int(result.Signal), Spare: time.Until(hold.Deadline())}
 	if result.Err != nil {
 		r.Err = result.Err.Error()
 	}

@@ -14,6 +14,8 @@ import (
 
 func (process) program() string { return "" }
 
+func (p process) lives() bool { return unix.Kill(p.pid, 0) != unix.ESRCH }
+
 // tree finds the command's processes, of which here only the group is known.
 type tree struct {
 	group     int
