@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"time"
@@ -12,7 +13,7 @@ import (
 
 func ExampleDial() {
 	ctx := context.Background()
-	locks, err := client.Dial(ctx, client.Config{Label: "the nightly job"})
+	locks, err := client.Dial(ctx, client.Config{Label: "the report tool"})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -24,6 +25,23 @@ func ExampleDial() {
 	}
 	defer hold.Unlock()
 	fmt.Println("inside, with token", hold.Token())
+}
+
+// This job waits for a peer that is restarting, survives an outage, and raises an alarm if it hangs.
+func ExampleNew_job() {
+	locks, err := client.New(client.Config{Label: "the nightly job"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer locks.Close()
+
+	err = locks.Mutex("nightly-report").Do(context.Background(), func(_ context.Context, token conch.Token) error {
+		fmt.Println("writing the report, with token", token)
+		return nil
+	}, conch.Schedule("0 3 * * *", "Europe/Berlin"), conch.WithLease(5*time.Minute), conch.WithHungAfter(2*time.Hour))
+	if err != nil && !errors.Is(err, conch.ErrDone) {
+		log.Fatal(err)
+	}
 }
 
 func ExampleNew() {

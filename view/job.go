@@ -14,8 +14,9 @@ type Job struct {
 	Failing  bool     `json:"failing"`           // No run has succeeded since Failure.
 	// Due is when the first period without a success ends, or one period later while the run
 	// for it goes on. With Cron, it is Grace after the first scheduled time without a success, or
-	// after the one that follows a run that goes on. Times within a pause do not count. Due is zero
-	// without a Schedule, and during a pause.
+	// after the one that follows a run that goes on. Times within a pause do not count. A run with
+	// conch.WithHungAfter is due at that limit at the latest. Otherwise Due is zero without a
+	// Schedule. It is always zero during a pause.
 	Due     time.Time `json:"due,omitzero"`
 	Overdue bool      `json:"overdue"` // Due has passed.
 	// Runs is how many successful runs the lock lists, and Forgotten how many more there were,
@@ -71,7 +72,7 @@ type JobState string
 // A job has the first of these states that applies.
 const (
 	JobPaused  JobState = "paused"  // Its starts are skipped.
-	JobHung    JobState = "hung"    // A run has lasted so long that a later one is overdue.
+	JobHung    JobState = "hung"    // A run has outlasted conch.WithHungAfter, or has made a later run overdue.
 	JobFailed  JobState = "failed"  // No run has succeeded since the last failure, or a key has no attempts left.
 	JobOverdue JobState = "overdue" // A run should have succeeded by now.
 	JobUnknown JobState = "unknown" // A run has begun, and may be running or dead.

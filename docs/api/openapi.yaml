@@ -1071,6 +1071,12 @@ components:
         rerun:
           description: "it has used up no attempt"
           type: boolean
+        hungAfter:
+          description: "how long the run may last before the job counts as hung"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
     Forgotten:
       type: object
       description: "Forgotten is what a lock knows about the runs that it no longer lists. Programs need not read\nit: Begin does."
@@ -1996,6 +2002,12 @@ components:
           format: date-time
         utcOffset:
           description: "by how much the caller's local time was ahead of UTC at run.at"
+          type: string
+          format: duration-in-seconds
+          pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
+          examples: ["1.5s"]
+        hungAfter:
+          description: "how long the run may last before the job counts as hung; the run goes on"
           type: string
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'

@@ -244,8 +244,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: conch, lock: "today's $(job)"}
             exp_annotations:
-              summary: A run of job today's $(job) has lasted so long that the next one is overdue.
-              description: "conch jobs shows where it runs. To limit its runs, use --max-time. To get the command that ends this run: conch jobs 'today'\\''s $(job)'"
+              summary: A run of job today's $(job) has lasted too long.
+              description: "conch jobs shows where it runs. If it is a Go or Python program, end its process there. To limit the runs of a command, use --max-time. To get the command that ends this run: conch jobs 'today'\\''s $(job)'"
       - alertname: ConchJobPausedLong
         eval_time: 5m
         exp_alerts:

@@ -45,12 +45,15 @@ func Jobs() *cobra.Command {
 			"whose lock names begin with it. The command takes no locks. A job has the first state that\n" +
 			"applies:\n\n" +
 			"  paused   its starts are skipped, until conch jobs resume\n" +
-			"  hung     a run has lasted so long that the next one is overdue\n" +
+			"  hung     a run has lasted too long\n" +
 			"  failed   no run has succeeded since the last failure, or a --once key has no attempts left\n" +
 			"  overdue  it has not succeeded within --grace, or for a whole period of --every\n" +
 			"  unknown  a run may be dead: peers do not answer, or its --lease was not renewed for 25s\n" +
 			"  running  a run is in progress\n" +
 			"  ok       none of these\n\n" +
+			"A run that began in time raises no alarm until the next run is overdue, and with --once it\n" +
+			"never does. For an earlier alarm, use WithHungAfter in Go or hung_after in Python, which let\n" +
+			"the run go on, or conch lock --max-time, which ends the command.\n\n" +
 			"With --runs, list the runs of the job whose whole name is PREFIX: its last 100 successes, its\n" +
 			"latest failure, and the scheduled times without a success. The exit code is 1 if there is no\n" +
 			"such job.\n\n" +

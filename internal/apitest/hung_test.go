@@ -1,0 +1,65 @@
+package apitest
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
+	"github.com/conchlock/conch/view"
+)
+
+func TestHungAfter(t *testing.T) {
+	t.Parallel()
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c := kind.Cluster(t, 1, func(cfg *conch.Config) { cfg.TTL = time.Minute })
+		remote := c.Client("a")
+		expect := func(name string, want view.JobState) {
+			t.Helper()
+			if list, err := remote.Jobs(t.Context(), name); err != nil || list.Jobs[0].State != want {
+				t.Errorf("%s is not %s: %+v, %v", name, want, list.Jobs, err)
+			}
+		}
+		limit, daily := conch.WithHungAfter(10*time.Second), conch.Schedule("@daily", "")
+		for _, job := range []struct {
+			name          string
+			options       []conch.Option
+			before, after view.JobState
+		}{
+			{"once", []conch.Option{conch.Once("1"), limit}, view.JobRunning, view.JobHung},
+			{"once", []conch.Option{conch.Once("2")}, view.JobRunning, view.JobRunning},
+			{"daily", []conch.Option{daily, limit}, view.JobRunning, view.JobHung},
+			{"late", []conch.Option{daily, limit, conch.WithStart(time.Now().AddDate(0, 0, -3))}, view.JobOverdue, view.JobHung},
+		} {
+			m := kind.Mutex(t, remote, job.name)
+			ahead, err := m.Lock(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.AfterFunc(15*time.Second, func() { _ = ahead.Unlock() }) // This wait does not count.
+			err = m.Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
+				time.Sleep(9 * time.Second)
+				expect(job.name, job.before)
+				time.Sleep(2 * time.Second)
+				expect(job.name, job.after)
+				return ctx.Err()
+			}, job.options...)
+			if again := m.Do(t.Context(), succeed, job.options...); err != nil || !errors.Is(again, conch.ErrDone) {
+				t.Errorf("the late success of %s: %v, and then %v", job.name, err, again)
+			}
+		}
+		expect("daily", view.JobOK)
+		for want, bad := range map[string][]conch.Option{
+			"only to a job": {limit},
+			"after 0s":      {daily, conch.WithHungAfter(0)},
+			"after 9000h":   {daily, conch.WithHungAfter(9000 * time.Hour)},
+		} {
+			if _, err := kind.Mutex(t, remote, "x").Lock(t.Context(), bad...); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%v, want %q", err, want)
+			}
+		}
+	})
+}
