@@ -133,12 +133,20 @@ func (j *lockJob) run(ctx context.Context, hold *held) (result command.Result, u
 	result = j.program.Run(ctx, hold, env...)
 	exit.LendSignals(ctx, false)
 	result.Ours = result.Ours || exit.SentToUs(ctx, result.Signal)
-	failed := j.options.once.record(ctx, hold, result, j.options.say)
-	if unlocked = hold.Unlock(); failed {
-		unlocked = nil // the user knows
-	}
+	unlocked = j.finish(ctx, hold, result)
 	j.options.ended(hold, result, unlocked)
 	return result, unlocked
+}
+
+// finish records the result, and gives the lock back.
+func (j *lockJob) finish(ctx context.Context, hold *held, result command.Result) error {
+	return j.options.unlessShutdown(hold.Lock(), func() error {
+		failed := j.options.once.record(ctx, hold, result, j.options.say)
+		if err := hold.Unlock(); !failed {
+			return err
+		}
+		return nil // the user knows
+	})
 }
 
 // isTraceparent says that a text names a span, as a traceparent header does.

@@ -52,6 +52,7 @@ type lockOptions struct {
 	shell           bool
 	commandOnly     bool
 	service         bool // The command is that of conch lead.
+	peerGone        bool // The machine is shutting down, and the peer will not answer any more.
 	killAfter       time.Duration
 	maxTime         time.Duration
 	codeNotAcquired int
@@ -200,7 +201,7 @@ func runLock(cmd *cobra.Command, o *lockOptions, args []string) error {
 		return o.without(cmd.Context(), from, name, err)
 	}
 	result, unlocked := job.run(cmd.Context(), hold)
-	from.Close() // the lock was given back, and that is all this was about
+	_ = o.unlessShutdown(name, from.Close) // the lock was given back, and that is all this was about
 
 	if errors.Is(result.Err, context.Canceled) { // at the moment of the grant
 		return o.notAcquired(cmd.Context(), name, result.Err)

@@ -1,0 +1,45 @@
+package lock
+
+import (
+	"fmt"
+	"os"
+	"time"
+)
+
+// lastCallTime is enough to reach another machine's peer, if the network is still up.
+const lastCallTime = 3 * time.Second
+
+// inFinalShutdown reports whether systemd has stopped all units, and waits only for stray processes
+// such as cron's jobs. The local peer cannot return then.
+func inFinalShutdown() bool {
+	name, _ := os.ReadFile("/proc/1/comm")
+	return string(name) == "systemd-shutdow\n" // Linux cuts names to 15 bytes.
+}
+
+// unlessShutdown makes a call to the peer after the work has ended, and returns its error. With a long
+// lease, such calls wait for an absent peer, which would delay a reboot. So at the end of a shutdown,
+// unlessShutdown warns and returns nil while the call still runs, and skips all later calls.
+func (o *lockOptions) unlessShutdown(lock string, call func() error) error {
+	if o.reserve.lease == 0 {
+		return call()
+	}
+	if o.peerGone {
+		return nil
+	}
+	result := make(chan error, 1)
+	go func() { result <- call() }()
+	for !o.peerGone {
+		select {
+		case err := <-result:
+			return err
+		case <-time.After(lastCallTime):
+			o.peerGone = inFinalShutdown()
+		}
+	}
+	text := fmt.Sprintf("lock %q: the machine is shutting down and the cluster does not answer, so the lock may stay taken until its lease of %s has run out", lock, o.reserve.lease)
+	if o.once.isJob() {
+		text += ", and the job may run again"
+	}
+	o.say(text)
+	return nil
+}
