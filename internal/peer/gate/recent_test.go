@@ -51,6 +51,31 @@ func TestWaitersShareTheirQuestions(t *testing.T) {
 	})
 }
 
+func TestShortWaitForLongLeaseAsksNothing(t *testing.T) {
+	run(t, func(c cluster) {
+		c.lock(c.at("a"), conch.WithLease(time.Hour))
+		c.rival(c.at("c")) // It holds the line.
+		b := env.Open(c.Peer("b"))
+		for owner, asks := range map[string]bool{reservation.LeasePrefix + "new": false, "pipeline": true} {
+			voters := &countedVoters{Voters: b.Records}
+			_, err := gate.New(b.Node, voters).Acquire(c.within(900*time.Millisecond), "x", beginAs(owner))
+			c.want(err, context.DeadlineExceeded)
+			if n := voters.questions.Load(); (n > 0) != asks {
+				c.t.Errorf("the waiter %s has asked %d times", owner, n)
+			}
+		}
+	})
+}
+
+func TestRepeatedBeginOfLongLeaseSkipsTheLine(t *testing.T) {
+	run(t, func(c cluster) {
+		owner := c.at("a").Reservation(reservation.LeasePrefix + "repeats")
+		c.want(owner.Acquire(c.within(time.Minute), time.Hour), nil)
+		c.rival(c.at("c")) // It holds the line.
+		c.want(owner.Acquire(c.within(2*time.Second), time.Hour), nil)
+	})
+}
+
 func TestAnswerFromBeforeACallIsNotShared(t *testing.T) {
 	run(t, func(c cluster) {
 		b := env.Open(c.Peer("b"))
