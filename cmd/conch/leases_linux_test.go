@@ -53,7 +53,7 @@ func TestRecipesOfDetachedLocks(t *testing.T) {
 
 	peers[2].Kill()
 	web1.awaitStatus("web3 is down")
-	web1.says(exit.False, reboot, "cannot grant locks without web1", "web3 is down")
+	web1.says(exit.False, reboot, "cannot spare web1", "web3 is down")
 	web2.run(0, "conch lock reboot --wait 1m -- true")
 	n.web(3).run(exit.NoPeer, "conch status --can-stop")
 	peers[1].Kill()

@@ -38,11 +38,24 @@ func TestSettledStatus(t *testing.T) {
 						return view.Status{Name: "a", Algorithm: "relay", Health: c.first}, nil
 					}
 					return view.Status{Name: "a", Algorithm: "relay", Health: c.later}, c.err
-				})
+				}, view.Status.CanStop)
 				if took := time.Since(start); s.CanStop().Safe != c.safe || !errors.Is(err, c.err) || took > c.within {
 					t.Errorf("got %+v, %v after %s; want safe=%t, %v within %s", s.CanStop(), err, took, c.safe, c.err, c.within)
 				}
 			})
 		})
+	}
+}
+
+// The spare d can always stop, which says nothing about the machine that asks.
+func TestAnyCanStop(t *testing.T) {
+	voters := []view.Voter{{Name: "a", Votes: true}, {Name: "b", Votes: true}, {Name: "c", Votes: true}}
+	s := view.Status{Name: "d", Algorithm: "relay", Health: view.Health{Voters: voters, Majority: true, Survives: 1}}
+	if got := anyCanStop(s); got != (view.Stop{Safe: true}) {
+		t.Errorf("in a healthy cluster: %+v", got)
+	}
+	voters[2], s.Health.Survives = view.Voter{Name: "c", State: view.MemberDown}, 0
+	if got := anyCanStop(s); got.Safe || !got.Unknown || !s.CanStop().Safe {
+		t.Errorf("without c: %+v, and for the spare %+v", got, s.CanStop())
 	}
 }

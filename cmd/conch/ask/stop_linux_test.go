@@ -1,0 +1,41 @@
+package ask
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+// The only voter cannot stop, but the command may say so only if that peer was named.
+func TestCanStopNeedsOnePeer(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	f := startFounder(t)
+	secret := f.secret("invite", "--client", "reboots")
+	inEnv, inFile := "CONCH_CREDENTIAL="+secret, "--credential-file "+f.write("credential", secret)
+	for _, c := range []struct {
+		env, flags string
+		named      bool
+	}{
+		{"CONCH_ADDR=" + f.socket, "", true},
+		{inEnv, "--addr " + f.socket, true},
+		{inEnv + " CONCH_ADDR=" + f.serve, "", true},
+		{"", inFile + " --addr " + f.serve, true},
+		{inEnv, "", false},
+		{inEnv + " CONCH_ADDR=" + f.socket, "", false},
+		{"CONCH_ADDR=" + f.serve, inFile, false},
+		{inEnv, "--addr " + f.socket + "," + f.serve, false},
+	} {
+		code, want := exit.Unknown, "--addr"
+		if c.named {
+			code, want = exit.False, "cannot spare a"
+		}
+		p := child.Start(t, child.Self(strings.Fields("status --can-stop "+c.flags)...), strings.Fields(c.env)...)
+		if p.Exits(code); !strings.Contains(p.Printed(), want) {
+			t.Errorf("%+v: got %s, want %q", c, p.Printed(), want)
+		}
+	}
+}
