@@ -1,12 +1,15 @@
 package state
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"go.etcd.io/bbolt"
 
@@ -39,21 +42,46 @@ func (m claimant) is(other claimant) bool {
 func checkClaim(dir string) (own bool, err error) {
 	path := filepath.Join(dir, ClaimFile)
 	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || err == nil && isBlank(text) {
 		return false, nil
 	} else if err != nil {
 		return false, err
 	}
 	var owner claimant
-	where := "another machine"
-	if json.Unmarshal(text, &owner) == nil { // Otherwise its owner may still be writing it.
-		if thisMachine().is(owner) {
-			return true, nil
-		}
-		where = fmt.Sprintf("the machine %q", owner.Host)
+	if json.Unmarshal(text, &owner) != nil {
+		return false, fmt.Errorf("cannot tell which machine uses %s, because %s is damaged. Only if no peer runs on that directory, remove %s", dir, ClaimFile, path)
 	}
-	return false, fmt.Errorf("the peer of %s runs on %s, or has crashed there. Stop that peer, or use another directory with conch init --local --dir DIR. "+
-		"Only if that peer does not run, remove %s", dir, where, path)
+	if thisMachine().is(owner) {
+		return true, nil
+	}
+	return false, fmt.Errorf("the peer of %s runs on the machine %q, or has crashed there. Stop that peer, or use another directory with conch init --local --dir DIR. "+
+		"Only if that peer does not run, remove %s", dir, owner.Host, path)
+}
+
+// isBlank reports whether a claim was created, but not written. After a power cut, some file systems
+// show zeros in place of the text.
+func isBlank(text []byte) bool { return len(bytes.Trim(text, "\x00")) == 0 }
+
+// adoptBlankClaim turns the blank claim of a start that was cut short into a claim of this machine. The
+// caller must check the claim afterwards.
+func (f *file) adoptBlankClaim() error {
+	blank := func() bool {
+		text, err := os.ReadFile(f.claimPath())
+		return err == nil && isBlank(text)
+	}
+	if !blank() {
+		return nil
+	}
+	if time.Sleep(patience); !blank() { // Its owner was still writing it.
+		return nil
+	}
+	// An owner that is slower still writes to the removed file, and then finds the new claim.
+	if err := os.Remove(f.claimPath()); err != nil {
+		return err
+	}
+	err := MarkCrashed(filepath.Dir(f.path))
+	time.Sleep(patience) // Of two machines that adopt the claim at once, the later one wins.
+	return err
 }
 
 // claim takes the file's directory for this machine, until the file is closed. A claim that is still
@@ -62,6 +90,9 @@ func checkClaim(dir string) (own bool, err error) {
 func (f *file) claim() error {
 	text, err := json.Marshal(thisMachine())
 	if err != nil {
+		return err
+	}
+	if err := f.adoptBlankClaim(); err != nil {
 		return err
 	}
 	own, err := checkClaim(filepath.Dir(f.path))
@@ -81,7 +112,12 @@ func (f *file) claim() error {
 	}
 	f.claimed = true
 	_, err = out.Write(append(text, '\n'))
-	return errors.Join(err, out.Sync(), out.Close())
+	err = errors.Join(err, out.Sync(), out.Close())
+	if own, taken := checkClaim(filepath.Dir(f.path)); !own {
+		f.claimed = false // The file may be another machine's; see adoptBlankClaim.
+		return cmp.Or(err, taken, fmt.Errorf("another peer is starting on %s", filepath.Dir(f.path)))
+	}
+	return err
 }
 
 // MarkCrashed makes the next peer that claims a directory start as after a crash.

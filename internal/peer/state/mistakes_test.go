@@ -18,6 +18,7 @@ func TestMistakes(t *testing.T) {
 		{"any saved time is intact", "DamagedTimersAreIgnored", "readTimers", "checksum(timers, text)", "sum"},
 		{"any floor is intact", "OtherDamageIsRefused", "verify", "sums == nil ||", "true ||"},
 		{"a damaged header undoes a transaction", "DamagedHeaderIsRefused", "checkPages", "sum.Sum64() != uint64At(meta, metaSize)", "false"},
+		{"a claim is adopted while its owner writes it", "UnreadableClaim", "file.adoptBlankClaim", "(patience); !blank()", "(patience); false"},
 		{"an empty file is a new one", "EmptyFileIsRefused", "openFile", `return nil, f.damaged("it is empty")`, "_, _ = f, os.Remove(f.path)"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")
