@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/access/certs"
 	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/peer/transport/link"
 )
 
 // An exchange is one request and one reply in JSON, over TLS on the peers' port. The client
@@ -92,7 +93,7 @@ var (
 	errForeign  = errors.New("it belongs to another cluster, or the cluster's CA has been replaced")
 	errOtherKey = errors.New("another machine answers there")
 	errSilent   = errors.New("it does not answer")
-	errStalled  = errors.New("it accepts the connection, but then does not answer: its peer is frozen, or the network drops large packets, so check the MTU")
+	errStalled  = link.ErrNoAnswer
 )
 
 // issuedBy accepts any peer of the cluster with a CA.

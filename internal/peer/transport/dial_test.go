@@ -94,6 +94,34 @@ func TestDeadPeerBlocksNobody(t *testing.T) {
 	}
 }
 
+// A network that drops large packets lets a connection through, but not its handshake.
+func TestStalledHandshake(t *testing.T) {
+	t.Parallel()
+	cfg := linktest.Config("a", 1)
+	cfg.Members, cfg.TTL = link.Equals(names...), 200*time.Millisecond
+	a, handler := newSecureNetwork(t).Transport(cfg, false).(*transport.Transport), linktest.NewHandler(t, "a")
+	const stalls = "127.0.0.1:1"
+	a.Locate("b", stalls)
+	a.Locate("c", "127.0.0.1:2")
+	a.SetNetwork(func(ctx context.Context, _, addr string) (net.Conn, error) {
+		if addr == stalls {
+			conn, _ := net.Pipe()
+			return conn, nil
+		}
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}, nil)
+	if err := a.Start(handler); err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
+	handler.WaitDown("b", "MTU")
+	handler.WaitDown("c", ":2 does not answer")
+	if b, c := a.Route("b"), a.Route("c"); !b.Stalled || c.Stalled {
+		t.Errorf("the route to b is %+v, and to c %+v", b, c)
+	}
+}
+
 // Links and views name the host in the TLS handshake, although views dial the IP address that the
 // link has found.
 func TestServerName(t *testing.T) {

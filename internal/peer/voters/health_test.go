@@ -91,6 +91,16 @@ func TestAdviceToRecover(t *testing.T) {
 	}
 }
 
+func TestStalledVoterIsNotLost(t *testing.T) {
+	s := surveyWith("a b- c-")
+	s.Peers["b"] = Peer{Stalls: true}
+	for _, advice := range []string{strings.Join(s.Health().Warnings, "\n"), s.remedy()} {
+		if strings.Contains(advice, "voters recover") || !strings.Contains(advice, "MTU") {
+			t.Errorf("the advice is %q", advice)
+		}
+	}
+}
+
 func TestUnseen(t *testing.T) {
 	for _, c := range []struct {
 		members, silent string

@@ -96,8 +96,18 @@ func (s *Survey) staleWarnings() (warnings []string) {
 	return warnings
 }
 
+// stalled reports whether a voter accepts connections without answering. Such a voter is not lost.
+func (s *Survey) stalled() bool {
+	return slices.ContainsFunc(s.Voters(), func(name algo.PeerName) bool { return s.Peers[name].Stalls })
+}
+
+const stallAdvice = "A voter accepts connections, but does not answer: check whether its peer is frozen, and the MTU of the network"
+
 // adviseAlone is for a peer that reaches no member, and needs some for a majority.
 func (s *Survey) adviseAlone() string {
+	if s.stalled() {
+		return fmt.Sprintf("%s reaches no other member. %s", s.Self, stallAdvice)
+	}
 	rejoin := fmt.Sprintf("if the cluster has replaced these voters while %s was away, get an invitation from a present member, "+
 		"stop this peer, and run conch join here", s.Self)
 	if !s.votes() {

@@ -24,7 +24,7 @@ type Stream interface {
 
 // ErrNoAnswer is the error of a Carrier.Dial whose context has ended after the connection was
 // accepted. If it repeats, the next attempts get more time.
-var ErrNoAnswer = errors.New("it accepts the connection, but does not answer")
+var ErrNoAnswer = errors.New("it accepts the connection, but then does not answer: its peer is frozen, or the network drops large packets, so check the MTU")
 
 // absentError is the error of a Carrier.Dial to an address of this machine at which nobody listens.
 // Peers on one machine are started one after the other, so it is expected until the first contact.

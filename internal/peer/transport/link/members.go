@@ -156,6 +156,8 @@ type Route struct {
 	Addr string
 	// Refused means that a peer has answered the latest attempt, but the two do not fit.
 	Refused bool
+	// Stalled means that the latest attempt has got a connection, but no answer.
+	Stalled bool
 }
 
 // Route returns the way to a peer. It waits for calls of the Handler about that peer.
@@ -164,6 +166,7 @@ func (t *Transport) Route(name algo.PeerName) Route {
 	if p := t.peer(name); p != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
+		r.Stalled = p.stalled && !p.up
 		if r.Refused = p.refused && !p.up; p.up {
 			r.Addr = p.reached
 		}

@@ -48,6 +48,9 @@ func (o *outgoing) liveLocked() bool { return o != nil && o.welcomed && o.ctx.Er
 // errAgain ends a stream only so that another one is dialed.
 var errAgain = errors.New("the handshake begins anew")
 
+// errSilent ends an attempt that has got no Welcome in time.
+var errSilent = errors.New("does not answer")
+
 // run dials the peer until it is removed or the transport is closed.
 func (p *peer) run() {
 	defer close(p.done)
@@ -221,7 +224,7 @@ func (p *peer) giveUp(o *outgoing) {
 	if o.welcomed {
 		o.cancel(fmt.Errorf("nothing was heard from %s for %v", p.name, silentBeats*o.beat))
 	} else {
-		o.cancel(fmt.Errorf("%s at %s does not answer", p.name, o.addr))
+		o.cancel(fmt.Errorf("%s at %s %w", p.name, o.addr, errSilent))
 	}
 }
 
@@ -257,6 +260,9 @@ func (p *peer) outEnded(o *outgoing) (useful bool) {
 		p.unanswered = 0
 	}
 	cause := context.Cause(o.ctx)
+	if p.stalled = o.unanswered && errors.Is(cause, errSilent); p.stalled {
+		cause = o.unreachable(ErrNoAnswer)
+	}
 	_, p.refused = errors.AsType[*Refusal](cause)
 	switch {
 	case errors.Is(cause, errRenewed):
@@ -273,7 +279,7 @@ func (o *outgoing) run(hello *Hello) {
 	stream, err := o.peer.t.carrier.Dial(o.ctx, o.peer.name, o.addr, o.turn)
 	if err != nil {
 		o.unanswered = errors.Is(err, ErrNoAnswer)
-		o.cancel(fmt.Errorf("cannot reach %s at %s: %w", o.peer.name, o.addr, err))
+		o.cancel(o.unreachable(err))
 		return
 	}
 	defer stream.Close()
@@ -285,6 +291,10 @@ func (o *outgoing) run(hello *Hello) {
 		o.cancel(err)
 	}
 	reader.Wait()
+}
+
+func (o *outgoing) unreachable(why error) error {
+	return fmt.Errorf("cannot reach %s at %s: %w", o.peer.name, o.addr, why)
 }
 
 // receive reads what the other side answers, until the stream ends.
