@@ -24,6 +24,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/server/daemon"
 	"github.com/conchlock/conch/internal/server/inbound"
+	"github.com/conchlock/conch/internal/sys/accept"
 	"github.com/conchlock/conch/internal/sys/neterr"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -158,7 +159,7 @@ func serveJobs(cmd *cobra.Command, place string) error {
 	}
 	fmt.Print(jobsPeerReady)
 	all := jobs{over: make(chan struct{})}
-	go all.accept(l)
+	go all.accept(accept.Retry(l, log.Logger()))
 	time.AfterFunc(firstJobTime, all.look)
 	select {
 	case <-all.over:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -14,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/server/page"
 	"github.com/conchlock/conch/internal/server/page/live"
+	"github.com/conchlock/conch/internal/sys/accept"
 	"github.com/conchlock/conch/view"
 )
 
@@ -62,7 +64,7 @@ func (s *Serving) serve(cmd *cobra.Command, c page.Config, moment string, api ht
 		openBrowser(address.String())
 	}
 	defer context.AfterFunc(cmd.Context(), func() { server.Close() })()
-	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+	if err := server.Serve(accept.Retry(l, slog.Default())); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil

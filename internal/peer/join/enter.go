@@ -200,7 +200,7 @@ func (e *entrant) listen(invitation *invite.Invitation) error {
 func (e *entrant) openPort(listen string, invitation *invite.Invitation) error {
 	cert, err := e.certificate(invitation)
 	if err == nil {
-		e.vacancy, err = e.openVacancy(listen, cert)
+		e.vacancy, err = e.openVacancy(listen, cert, e.Logger)
 	}
 	return err
 }

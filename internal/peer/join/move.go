@@ -261,7 +261,7 @@ func (m *mover) apply(ctx context.Context, asker *Member, own, at algo.Member) e
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}
-	port, err := m.openVacancy(cmp.Or(m.Listen, m.keys.Listen, listenFor(m.addr)), next)
+	port, err := m.openVacancy(cmp.Or(m.Listen, m.keys.Listen, listenFor(m.addr)), next, m.Logger)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"slices"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/sys/accept"
 	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
@@ -42,7 +44,7 @@ type call struct {
 	at   time.Time
 }
 
-func (h Host) openVacancy(listen string, cert *tls.Certificate) (*vacancy, error) {
+func (h Host) openVacancy(listen string, cert *tls.Certificate, logger *slog.Logger) (*vacancy, error) {
 	listener, err := h.Bind(listen)
 	if err != nil {
 		if op, ok := errors.AsType[*net.OpError](err); ok {
@@ -51,14 +53,14 @@ func (h Host) openVacancy(listen string, cert *tls.Certificate) (*vacancy, error
 		return nil, refuse("Listen", "cannot listen on %s: %v", listen, err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	v := &vacancy{listener: listener, cert: cert, opened: time.Now(), stop: stop}
+	v := &vacancy{listener: accept.Retry(listener, logger), cert: cert, opened: time.Now(), stop: stop}
 	v.work.Go(func() {
-		for ctx.Err() == nil {
-			if conn, err := listener.Accept(); err == nil {
-				v.work.Go(func() { v.answer(ctx, conn) })
-			} else {
-				backoff.Sleep(ctx, 50*time.Millisecond) // The process may be out of file descriptors.
+		for {
+			conn, err := v.listener.Accept()
+			if err != nil {
+				return
 			}
+			v.work.Go(func() { v.answer(ctx, conn) })
 		}
 	})
 	return v, nil

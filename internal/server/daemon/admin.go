@@ -11,6 +11,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,6 +23,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/server/inbound"
 	"github.com/conchlock/conch/internal/server/service"
+	"github.com/conchlock/conch/internal/sys/accept"
 	"github.com/conchlock/conch/metrics"
 )
 
@@ -52,6 +54,7 @@ type admin struct {
 	peer     *conch.Peer // nil before serve
 	paths    []string    // that it serves
 	serving  sync.WaitGroup
+	failed   atomic.Value // the error with which the listener has ended before Close
 }
 
 // Bounds on what clients may cost a peer that has other things to do.
@@ -127,7 +130,7 @@ func (a *admin) pin(programs *service.Server, dir string, logger *slog.Logger) {
 }
 
 // serve answers until Close. Logger must not block.
-func (a *admin) serve(peer *conch.Peer, rules *ruleKeeper, logger *slog.Logger) {
+func (a *admin) serve(peer *conch.Peer, listenErr func() error, rules *ruleKeeper, logger *slog.Logger) {
 	if a == nil {
 		return
 	}
@@ -135,7 +138,7 @@ func (a *admin) serve(peer *conch.Peer, rules *ruleKeeper, logger *slog.Logger) 
 	if a.exposed {
 		logger.Warn("--admin serves plain text beyond the loopback interface, so others on the network can read the names and labels of locks; use --tls-cert without --tls-optional, or a loopback address", "peer", peer.Name())
 	}
-	mux := adminHandler(peer, a.registry)
+	mux := adminHandler(peer, listenErr, a.registry)
 	a.paths = []string{"/metrics", "/healthz", "/readyz"}
 	if a.profiles != nil {
 		mux.Handle("GET "+profilesPath, a.profiles)
@@ -156,8 +159,8 @@ func (a *admin) serve(peer *conch.Peer, rules *ruleKeeper, logger *slog.Logger) 
 		ErrorLog:       slog.NewLogLogger(logger.Handler(), slog.LevelWarn),
 	}
 	a.serving.Go(func() {
-		if err := a.server.Serve(a.listener); !errors.Is(err, http.ErrServerClosed) {
-			logger.Error("the admin port no longer serves", "error", err)
+		if err := a.server.Serve(accept.Retry(a.listener, logger)); !errors.Is(err, http.ErrServerClosed) {
+			a.failed.Store(err)
 		}
 	})
 }
@@ -191,12 +194,12 @@ func (a *admin) Close() error {
 }
 
 // adminHandler answers GET and HEAD, and nothing else.
-func adminHandler(peer *conch.Peer, from prometheus.Gatherer) *http.ServeMux {
+func adminHandler(peer *conch.Peer, listenErr func() error, from prometheus.Gatherer) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(from, promhttp.HandlerOpts{MaxRequestsInFlight: adminScrapes}))
 	mux.Handle("GET /healthz", newProbe(func() (string, error) {
 		peer.Health() // It waits for the peer's links, too.
-		return "the peer runs", peer.Err()
+		return "the peer runs", cmp.Or(peer.Err(), listenErr())
 	}))
 	mux.Handle("GET /readyz", newProbe(func() (string, error) { return readyText(peer.Status()) }))
 	return mux

@@ -142,8 +142,17 @@ func (d *Daemon) start(ctx context.Context, c *Config) error {
 		return err
 	}
 	d.admin.pin(d.clients, c.Peer.Dir, c.Notices)
-	d.admin.serve(d.Peer, d.rules, c.Notices)
+	d.admin.serve(d.Peer, d.ListenErr, d.rules, c.Notices)
 	return nil
+}
+
+// ListenErr returns why one of the listeners has ended before Close, or nil. The peer then goes on
+// serving the connections that it has, but needs a restart.
+func (d *Daemon) ListenErr() (err error) {
+	if d.admin != nil {
+		err, _ = d.admin.failed.Load().(error)
+	}
+	return errors.Join(env.Open(d.Peer).ListenErr(), d.clients.ListenErr(), err)
 }
 
 // Close stops the service for clients, then the peer, and then the admin port. It waits until

@@ -99,11 +99,12 @@ type Observed interface {
 
 // Run says that the peer serves, how it is whenever that changes, and, for the
 // watchdog, that it still takes steps: Status waits for the step that is under way, so
-// a peer that hangs in one is silent. When ctx ends it says that the peer stops.
+// a peer that hangs in one is silent. So is a peer for which listenErr returns an error. When ctx
+// ends it says that the peer stops.
 //
 // READY=1 and the watchdog do not depend on the peer's health. A peer that is not ready has to
 // keep running, so that it can be repaired.
-func (n *Notifier) Run(ctx context.Context, peer Observed) {
+func (n *Notifier) Run(ctx context.Context, peer Observed, listenErr func() error) {
 	if n == nil {
 		return
 	}
@@ -135,7 +136,9 @@ func (n *Notifier) Run(ctx context.Context, peer Observed) {
 		case <-changed:
 		case <-tick:
 			peer.Status()
-			n.say("WATCHDOG=1")
+			if listenErr() == nil {
+				n.say("WATCHDOG=1")
+			}
 		}
 	}
 }

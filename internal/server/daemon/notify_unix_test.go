@@ -107,7 +107,7 @@ func TestNotifyHangs(t *testing.T) {
 		n := &Notifier{conn: conn, watchdog: 10 * time.Second}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { n.Run(ctx, peer); close(done) }()
+		go func() { n.Run(ctx, peer, listening); close(done) }()
 		time.Sleep(time.Hour)
 		synctest.Wait()
 		if got := conn.n["WATCHDOG=1"]; got != 2 {
@@ -130,12 +130,29 @@ func TestNotifyBusy(t *testing.T) {
 		n := &Notifier{conn: conn}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { n.Run(ctx, &hanging{answers: 100}); close(done) }()
+		go func() { n.Run(ctx, &hanging{answers: 100}, listening); close(done) }()
 		time.Sleep(time.Hour)
 		cancel()
 		<-done
 		if got := conn.n["READY=1\nSTATUS=peer a is not ready: it is; wiped"]; got != 1 || len(conn.n) != 2 {
 			t.Errorf("it was said: %v", conn.n)
+		}
+	})
+}
+
+func listening() error { return nil }
+
+func TestNotifyAfterAListenerHasEnded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		conn := &said{n: make(map[string]int)}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		listener, end := context.WithTimeout(ctx, 12*time.Second)
+		defer end()
+		(&Notifier{conn: conn, watchdog: 10 * time.Second}).Run(ctx, &hanging{answers: 100}, listener.Err)
+		if got := conn.n["WATCHDOG=1"]; got != 2 {
+			t.Errorf("the watchdog was fed %d times, want 2", got)
 		}
 	})
 }

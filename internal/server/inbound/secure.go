@@ -14,7 +14,7 @@ import (
 
 	"github.com/conchlock/conch/internal/access/certs"
 	"github.com/conchlock/conch/internal/rpc/local"
-	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/internal/sys/accept"
 	"github.com/conchlock/conch/internal/sys/neterr"
 )
 
@@ -36,10 +36,6 @@ const (
 	// it may still say.
 	lastWords = 2 * time.Second
 	lastBytes = 64 << 10
-
-	// Pauses after connections that could not be accepted.
-	minPause = 5 * time.Millisecond
-	maxPause = time.Second
 )
 
 // protocols are those of HTTP, as TLS names them.
@@ -86,7 +82,7 @@ type secured struct {
 
 // Secure has a listener accept only whom the door lets in.
 func Secure(l net.Listener, door Door) net.Listener {
-	s := &secured{Listener: l, door: door, config: door.config(), ready: make(chan net.Conn), ended: make(chan struct{}), begun: make(map[net.Conn]struct{})}
+	s := &secured{Listener: accept.Retry(l, door.Logger), door: door, config: door.config(), ready: make(chan net.Conn), ended: make(chan struct{}), begun: make(map[net.Conn]struct{})}
 	s.room, s.turn, s.awaitOthers = make(chan struct{}, maxHandshakes), make(chan struct{}, 1), AwaitPoller
 	s.open, s.shut = context.WithCancel(context.Background())
 	s.work.Go(s.accept)
@@ -124,14 +120,8 @@ func (d *Door) config() *tls.Config {
 
 // accept hands connections over once they are through the door.
 func (s *secured) accept() {
-	pauses := backoff.Backoff{Min: minPause, Max: maxPause}
 	for {
 		conn, err := s.Listener.Accept()
-		if failed, ok := err.(interface{ Temporary() bool }); ok && failed.Temporary() { // there are too many files open, say
-			time.Sleep(pauses.Next())
-			continue
-		}
-		pauses.Reset()
 		if err != nil {
 			s.err = err
 			close(s.ended)

@@ -26,6 +26,7 @@ import (
 	"github.com/conchlock/conch/internal/rpc/mux"
 	"github.com/conchlock/conch/internal/server/inbound"
 	"github.com/conchlock/conch/internal/server/session"
+	"github.com/conchlock/conch/internal/sys/accept"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
@@ -67,6 +68,7 @@ type Server struct {
 	lasting  *lastingCalls
 	access   access
 	warn     func(text string)
+	logger   *slog.Logger // nil unless Log was called
 	serves   sync.WaitGroup
 	ctx      context.Context // ends the calls that last
 	cancel   context.CancelFunc
@@ -136,15 +138,16 @@ func strictJSON() *connectproto.JSONCodec {
 // waits, and that connections are refused.
 func (s *Server) Warn(f func(text string)) { s.warn = f }
 
-// Log has what net/http reports, such as a handler that has panicked, logged as warnings
-// to l. It is called before the first Serve.
+// Log sends to l the failures of listeners and what net/http reports, such as a handler that has
+// panicked. It is called before the first Serve.
 func (s *Server) Log(l *slog.Logger) {
+	s.logger = l
 	s.http.ErrorLog = slog.NewLogLogger(l.Handler(), slog.LevelWarn)
 }
 
 // Serve answers at a listener, until Close. It returns at once.
 func (s *Server) Serve(l net.Listener) {
-	l = inbound.Limit(l, s.warn)
+	l = inbound.Limit(accept.Retry(l, s.logger), s.warn)
 	s.serves.Go(func() {
 		if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			s.mu.Lock()
@@ -152,6 +155,13 @@ func (s *Server) Serve(l net.Listener) {
 			s.failed = cmp.Or(s.failed, fmt.Errorf("no more programs are served at %s: %w", l.Addr(), err))
 		}
 	})
+}
+
+// ListenErr returns why a listener has ended before Close, or nil.
+func (s *Server) ListenErr() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failed
 }
 
 // Outlived reports whether a program may still rely on a hold that this peer has carried. A
