@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -120,7 +121,11 @@ func TestHoldEnds(t *testing.T) {
 				if e := nextEvent(t, p, "lost"); e.Token != token || !strings.Contains(e.Message, tt.why) {
 					t.Errorf("the second line is %+v, want token %d and %q", e, token, tt.why)
 				}
-				p.Exits(tt.code)
+				if at.Kind == holdkind.Lease && !longtest.Wanted() {
+					defer hangUp(p, tt.code) // By itself, the command exits only after longStopTime.
+				} else {
+					p.Exits(tt.code)
+				}
 				hangUp(startHold(t, at.Addr, lock, "--try"), exit.NotAcquired)
 			})
 		}
