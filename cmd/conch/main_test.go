@@ -30,6 +30,8 @@ func TestBadUsage(t *testing.T) {
 		want string // part of what is said about it
 	}{
 		{"fly", exit.Misused, `unknown command "fly"`},
+		{"pause", exit.Misused, "did you mean conch jobs pause?"},
+		{"recover dir --yes", exit.Misused, "did you mean conch voters recover?"},
 		{"help fly", exit.Misused, `there is no command "fly"`},
 		{"demo --fly", exit.Misused, "unknown flag: --fly"},
 		{"sim now", exit.Misused, `unexpected argument "now"`},

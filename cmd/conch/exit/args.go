@@ -103,6 +103,24 @@ func checkMarks(cmd *cobra.Command) error {
 	return nil
 }
 
+// explainCommand rewords the error for a subcommand that was typed without its parent, because cobra
+// suggests only commands of the top level. It returns other errors unchanged.
+func explainCommand(cmd *cobra.Command, args []string, err error) error {
+	if cmd.HasParent() || len(args) == 0 {
+		return err
+	}
+	var meant []string
+	for _, parent := range cmd.Commands() {
+		if slices.Contains(subcommands(parent), args[0]) {
+			meant = append(meant, parent.CommandPath()+" "+args[0])
+		}
+	}
+	if meant == nil {
+		return err
+	}
+	return fmt.Errorf("unknown command %q; did you mean %s?", args[0], enumerate(meant, "", "or"))
+}
+
 // explainFlag rewords an error of the flag parser. It returns other errors unchanged.
 func explainFlag(cmd *cobra.Command, err error) error {
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {

@@ -101,7 +101,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	stderr = cmd.ErrOrStderr() // The command may have set one that cannot block.
 	exit, ok := errors.AsType[Error](err)
 	if err != nil && !ok { // cobra has found it, before the command began its work
-		exit = Error{Code: Misused, Err: explainFlag(cmd, err)}
+		exit = Error{Code: Misused, Err: explainCommand(cmd, args, explainFlag(cmd, err))}
 	}
 	if events(cmd) {
 		last := show.Event{Kind: "exit", Code: &exit.Code}

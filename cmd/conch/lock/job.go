@@ -61,6 +61,8 @@ func (o *lockOptions) addJob(cmd *cobra.Command) {
 func (o *lockOptions) checkJob(cmd *cobra.Command, args []string) (name string, program []string, err error) {
 	switch dash := cmd.ArgsLenAtDash(); {
 	case dash < 0 && len(args) == 2 && o.shell: // as in flock
+	case dash == 0:
+		err = exit.Usage("name a lock before --, as in: conch %s NAME -- %s", cmd.Name(), words.ForShell(args...))
 	case dash < 0 && len(args) > 1:
 		err = missingDashes(cmd, args[0])
 	case len(args) == 1 && o.once.rerun:

@@ -56,7 +56,7 @@ func TestLockExitCodes(t *testing.T) {
 		{"x", exit.Misused, "", "write the command after --"},
 		{"x --", exit.Misused, "", "write the command after --"},
 		{"x y -- true", exit.Misused, "", "write the command after --"},
-		{"-- true", exit.Misused, "", "write the command after --"},
+		{"-- ./x y", exit.Misused, "", "conch lock NAME -- ./x y"},
 		{"x --wait -1s -- true", exit.Misused, "", "--wait -1s: it cannot be negative"},
 		{"x --wait 1s --try -- true", exit.Misused, "", "--try and --wait contradict each other"},
 		{"x --code-lost 256 -- true", exit.Misused, "", "an exit code must be from 0 to 255"},
