@@ -28,12 +28,12 @@ func TestGuard(t *testing.T) {
 		code                       int
 		says                       string
 	}{
-		{"GET", "/" + secret + "/", "", "", 200, "Conch playground"},
+		{"GET", "/" + secret + "/", "", "", 200, "<title>Conch"},
 		{"GET", "/" + secret + "/config.json", "", "", 200, `"engine":"http"`},
 		{"POST", "/" + secret + "/api/play", "", "http://" + address, 200, `"word":"relay/3/1/ra"`},
 		{"POST", "/" + secret + "/api/play", "localhost:9000", "http://localhost:9000", 200, `"word"`},
-		{"GET", "/" + secret + "/", "[::1]:9000", "", 200, "Conch playground"},
-		{"GET", "/" + secret + "/", "127.0.0.1", "", 200, "Conch playground"},
+		{"GET", "/" + secret + "/", "[::1]:9000", "", 200, "<title>Conch"},
+		{"GET", "/" + secret + "/", "127.0.0.1", "", 200, "<title>Conch"},
 		{"POST", "/" + secret + "/api/play", "localhost:9000", "http://localhost:9001", 403, "cross-origin"},
 		{"GET", "/" + secret + "/", "localhost.example.com:9000", "", 403, "This page is served at"},
 		{"GET", "/", "", "", 404, "Open the address"},

@@ -1,8 +1,11 @@
 package browser
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -82,4 +85,19 @@ func TestAdminAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.says("#why", "Not held.")
+}
+
+// A page whose scripts have not arrived cannot know what it is to show.
+func TestSlowConnection(t *testing.T) {
+	t.Parallel()
+	p := open(t, serve(t, "play"))
+	files := http.NewServeMux()
+	files.Handle("/", http.FileServer(http.Dir("../site")))
+	files.HandleFunc("/js/main.js", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Type", "text/javascript") })
+	server := httptest.NewServer(files)
+	defer server.Close()
+	p.do(chromedp.Navigate(server.URL))
+	if text, title := strings.TrimSpace(p.text("body")), p.text("title"); text != "Conch" || title != "Conch" {
+		t.Errorf("the page has the title %q, and says %q", title, text)
+	}
 }

@@ -69,6 +69,7 @@ class Page {
       this.live.open(kind, unescaped(address.slice(kind.length + 1))); // An @ in it is part of the name.
       return;
     }
+    document.title = "Conch playground";
     this.live?.close();
     this.live = undefined;
     const [name, place] = address.split("@").map(unescaped);
@@ -174,7 +175,8 @@ function unescaped(text: string): string {
 
 async function begin(): Promise<void> {
   document.documentElement.classList.toggle("embed", new URLSearchParams(location.search).has("embed"));
-  const [config, moments, rules] = await Promise.all([load<Config>("config.json"), load<Moment[]>("moments.json"), load<Rule[]>("rules/index.json")]);
+  const [config, moments, rules] = await Promise.all([load<Config>("config.json"), load<Moment[]>("moments.json"), load<Rule[]>("rules/index.json")])
+    .finally((): void => document.documentElement.classList.remove("loading"));
   if (config.engine === "wasm" && "serviceWorker" in navigator) {
     navigator.serviceWorker.register("offline.js").catch(() => undefined); // without it, the page needs its network
   }

@@ -65,6 +65,7 @@ class Page {
             this.live.open(kind, unescaped(address.slice(kind.length + 1)));
             return;
         }
+        document.title = "Conch playground";
         this.live?.close();
         this.live = undefined;
         const [name, place] = address.split("@").map(unescaped);
@@ -166,7 +167,8 @@ function unescaped(text) {
 }
 async function begin() {
     document.documentElement.classList.toggle("embed", new URLSearchParams(location.search).has("embed"));
-    const [config, moments, rules] = await Promise.all([load("config.json"), load("moments.json"), load("rules/index.json")]);
+    const [config, moments, rules] = await Promise.all([load("config.json"), load("moments.json"), load("rules/index.json")])
+        .finally(() => document.documentElement.classList.remove("loading"));
     if (config.engine === "wasm" && "serviceWorker" in navigator) {
         navigator.serviceWorker.register("offline.js").catch(() => undefined);
     }
