@@ -185,7 +185,7 @@ func TestLimits(t *testing.T) {
 	})
 }
 
-// A moment without file descriptors is survived, and what net/http says of it is in the log.
+// A moment without file descriptors or memory is survived, and logged.
 func TestAcceptFails(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -195,6 +195,7 @@ func TestAcceptFails(t *testing.T) {
 	s := New(env.Open(join(t)))
 	var log bytes.Buffer
 	s.Log(slog.New(slog.NewJSONHandler(&log, nil)))
+	l = &failing{Listener: l, times: 1, err: &net.OpError{Op: "accept", Err: syscall.ENOMEM}}
 	s.Serve(&failing{Listener: l, times: 4, err: &net.OpError{Op: "accept", Err: syscall.EMFILE}})
 	answer, err := http.Post(fmt.Sprintf("http://%s/conch.v1.Locks/Open", l.Addr()), "application/json", strings.NewReader("{}"))
 	if err != nil {
@@ -208,7 +209,7 @@ func TestAcceptFails(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
-	if !strings.HasPrefix(log.String(), "{") || !strings.Contains(log.String(), `"level":"WARN","msg":"http: Accept error`) {
+	if !strings.HasPrefix(log.String(), "{") || !strings.Contains(log.String(), `"level":"WARN","msg":"cannot accept a connection`) {
 		t.Errorf("the log: %s", &log)
 	}
 }
