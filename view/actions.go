@@ -5,27 +5,21 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/conchlock/conch/internal/text/words"
 )
 
-// This file has the commands of a job's Advice. None of them can give the lock two holders.
-
-// endRun returns the step that ends the open run of a job, and no later one.
-func (j *Job) endRun(to, reason string) Action {
-	if j.Token == 0 {
-		to += ", with the token that conch why shows"
-	}
-	return Action{to, words.ForceUnlock(j.Name, j.Token, reason)}
-}
+// This file has the commands of a job's Advice, apart from its NextStep.
 
 // StopEverywhere says how to pause the job and end its run.
 func (j *Job) StopEverywhere() Action {
 	stop := Action{"To stop the job everywhere", "conch jobs pause " + words.LockForShell(j.Name)}
-	if j.Running == nil && j.Unknown == nil {
+	h := j.holder()
+	if open := j.Running != nil || j.Unknown != nil; !open || h.Ended != "" {
 		return stop
 	}
-	end := j.endRun(stop.To, "it is paused")
+	end := h.nextStep(j.Name, stop.To, "it is paused", time.Time{}) // The time matters only once the hold is ended.
 	return Action{end.To, stop.Command + " --no-wait && " + end.Command}
 }
 
@@ -42,6 +36,11 @@ const (
 	commandFailure = "the command "
 )
 
+// underCommand reports whether the record of a run shows that conch lock has started it.
+func (r *Run) underCommand() bool {
+	return r.Program == "" || withChecksum.MatchString(r.Program) || withPath.MatchString(r.By)
+}
+
 // starter says who may have taken the job's lock: conch lock, the program itself, or either.
 func (j *Job) starter() (program string, command, itself bool) {
 	r, f := cmp.Or(j.Success, new(Run)), new(Failure)
@@ -51,7 +50,7 @@ func (j *Job) starter() (program string, command, itself bool) {
 	switch _, ended := f.End(); {
 	case r.Program == holdProgram:
 		return "the job's program", false, true
-	case r.Program == "", withChecksum.MatchString(r.Program), withPath.MatchString(r.By), strings.HasPrefix(f.Error, commandFailure):
+	case r.underCommand(), strings.HasPrefix(f.Error, commandFailure):
 		return r.Program, true, false
 	default:
 		return r.Program, !ended || f.ExitCode != 0, true

@@ -3,6 +3,7 @@ package view
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,7 +40,15 @@ func (j *Job) Explain(now time.Time) string {
 
 // Advice returns the zero value if the job is ok or running. Times are in the zone of now.
 func (j *Job) Advice(now time.Time) Advice {
-	name := words.LockForShell(j.Name)
+	a := j.stateAdvice(now)
+	if next := j.NextStep(now); next.To != "" {
+		a.Steps = slices.Insert(a.Steps, 0, next)
+	}
+	return a
+}
+
+// stateAdvice is Advice without NextStep.
+func (j *Job) stateAdvice(now time.Time) Advice {
 	switch {
 	case j.State == JobPaused && j.Pause != nil:
 		a := Advice{What: fmt.Sprintf("%s is paused %s.", j.Name, j.Pause.Describe(now))}
@@ -48,25 +57,19 @@ func (j *Job) Advice(now time.Time) Advice {
 		} else if j.Unknown != nil {
 			a.What += fmt.Sprintf(" It may still be running on %s.", j.Unknown.Host())
 		}
-		if j.Running != nil || j.Unknown != nil {
-			a.Steps = []Action{j.endRun("To end that run", "it is paused")}
-		}
-		return Advice{a.What, append(a.Steps, Action{"To resume it", "conch jobs resume " + name})}
+		return Advice{a.What, []Action{{"To resume it", "conch jobs resume " + words.LockForShell(j.Name)}}}
 	case j.State == JobHung && j.Running != nil:
-		return Advice{
-			fmt.Sprintf("%s hangs: it has been running on %s for %s, so its next run is overdue. To limit its runs, use --max-time.", j.Name, j.Running.Host(), age.Format(j.Running.Took)),
-			[]Action{j.endRun("To end this run", "it hangs"), j.StopEverywhere()},
+		what := fmt.Sprintf("%s hangs: it has been running on %s for %s.", j.Name, j.Running.Host(), age.Format(j.Running.Took))
+		if j.Running.underCommand() {
+			what += " To limit its runs, use --max-time."
 		}
+		return Advice{What: what}
 	case j.Unknown != nil:
 		return j.unknownAdvice(now)
 	case j.ExhaustedKeys > 0 && (j.Running == nil || j.Running.Key != j.ExhaustedKey):
 		return j.rerunAdvice(now, j.keySteps())
 	case j.State.Alarming() && j.Running != nil:
-		a := Advice{What: fmt.Sprintf("%s It has been running again on %s for %s.", j.trouble(now), j.Running.Host(), age.Format(j.Running.Took))}
-		if j.Overdue { // A run that has begun late never counts as hung.
-			a.Steps = []Action{j.endRun("If that run hangs", "it hangs")}
-		}
-		return a
+		return Advice{What: fmt.Sprintf("%s It has been running again on %s for %s.", j.trouble(now), j.Running.Host(), age.Format(j.Running.Took))}
 	case j.State == JobFailed:
 		return j.rerunAdvice(now, j.rerunSteps("To run it again"))
 	case j.State == JobOverdue:
@@ -77,28 +80,26 @@ func (j *Job) Advice(now time.Time) Advice {
 
 // unknownAdvice is about a run that may be dead.
 func (j *Job) unknownAdvice(now time.Time) Advice {
-	cause, step := "gives no sign of life", Action{"To see the cause", "conch why " + words.LockForShell(j.Name)}
+	cause, steps := "gives no sign of life", []Action{{"To see the cause", "conch why " + words.LockForShell(j.Name)}}
 	if r := j.Reservation; r != nil && r.Token == j.Token {
 		cause = fmt.Sprintf("has not renewed its lease for %s. Its lock is free in %s", age.Format(now.Sub(r.Renewed)), age.Format(r.Until.Sub(now)))
-		step = j.endRun("To end that run", "it is silent")
+		steps = nil
 	}
 	what := fmt.Sprintf("Cannot tell whether %s is still running: it began on %s %s, and %s.", j.Name, j.Unknown.Host(), at(j.Unknown.At, now), cause)
 	if j.State.Alarming() {
 		what = j.trouble(now) + " " + what
 	}
-	return Advice{what, []Action{step}}
+	return Advice{what, steps}
 }
 
-// rerunAdvice puts what may keep a job from running before the steps that run it.
+// rerunAdvice says what may keep a job from running, with the steps that run it.
 func (j *Job) rerunAdvice(now time.Time, steps []Action) Advice {
-	a := Advice{What: j.trouble(now)}
+	a := Advice{j.trouble(now), steps}
 	if r := j.Reservation; r != nil && j.Running == nil {
 		a.What += fmt.Sprintf(" Its lock is %s. Other starts wait until the owner releases the lock.", r.Explain(now))
-		a.Steps = []Action{{"To end the reservation", words.ForceUnlock(j.Name, r.Token, "the job has to run")}}
 	} else if j.State == JobOverdue {
 		a.What += " Check that its scheduler starts it, and that nobody else holds its lock."
 	}
-	a.Steps = append(a.Steps, steps...)
 	return a
 }
 

@@ -67,7 +67,7 @@ func TestAdviceEndsOnlyOneHold(t *testing.T) {
 		}
 	}
 	older := view.Job{Name: "x", State: view.JobHung, Running: run}
-	if got := older.Explain(now); strings.Count(got, "--token TOKEN") != 2 {
+	if got := older.Explain(now); strings.Count(got, "--token TOKEN") != 1 {
 		t.Errorf("with a peer that reports no token: %s", got)
 	}
 }

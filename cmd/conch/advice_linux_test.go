@@ -46,7 +46,7 @@ func followAdvice(m *machine, kind holdkind.Kind, source string, alive bool) {
 	}
 	holder := m.start("exec conch lock report --every 1s --kill-after 10m " + flags + " -- " + stuckWork)
 	holder.Expect("in")
-	m.await("conch jobs | grep overdue")
+	m.await("conch jobs | grep -e hung -e overdue")
 	if !alive {
 		_ = holder.Process.Kill()
 		_ = holder.In.Close()
@@ -58,7 +58,7 @@ func followAdvice(m *machine, kind holdkind.Kind, source string, alive bool) {
 	next := m.start("exec conch lock report -- " + nextWork)
 	if alive || kind != holdkind.Plain {
 		m.await("conch why report | grep ^waiting")
-		endHold(m, kind, m.offers(source)[0], holder, alive)
+		endHold(m, kind, source, holder, alive)
 	}
 	next.Exits(0)
 
@@ -67,10 +67,18 @@ func followAdvice(m *machine, kind holdkind.Kind, source string, alive bool) {
 	m.says(0, "conch jobs --json", `"failing": false`)
 }
 
-// endHold runs the first command that was offered, and goes on as its output says.
-func endHold(m *machine, kind holdkind.Kind, first string, holder *child.Process, alive bool) {
+// endHold runs the first command that a source offers, and goes on as its output says.
+func endHold(m *machine, kind holdkind.Kind, source string, holder *child.Process, alive bool) {
+	first := m.offers(source)[0]
+	if strings.Contains(first, "--now") {
+		m.t.Errorf("%s comes first", first)
+	}
 	further := m.offers(first)
+	pasted := []string{first}
 	if alive {
+		if kind != holdkind.Plain && further[0] != "conch why report" {
+			m.t.Errorf("beside a live holder, the next step is %s", further[0])
+		}
 		holder.Await("stopping")
 		m.run(exit.NotAcquired, "conch lock report --wait 1s -- true")
 		_ = holder.In.Close()
@@ -78,13 +86,15 @@ func endHold(m *machine, kind holdkind.Kind, first string, holder *child.Process
 	}
 	switch {
 	case !alive:
-		m.says(0, further[0], "The lock is free")
+		m.await(source + " | grep -e --now")
+		pasted = append(pasted, m.offers(source)[0])
+		m.says(0, pasted[1], "The lock is free")
 	case kind == holdkind.Step: // The pipeline cleans up after its failed step.
 		m.run(0, "conch release report --owner o")
 	}
 
 	m.run(0, "conch acquire report --for 1h --owner later")
-	for _, stale := range append(further, first) {
+	for _, stale := range pasted {
 		m.says(exit.False, stale, "token")
 	}
 	m.run(0, "conch renew report --for 1h --owner later; conch release report --owner later")
@@ -93,7 +103,7 @@ func endHold(m *machine, kind holdkind.Kind, first string, holder *child.Process
 // offer matches the words that lead to a command, and the command.
 var offer = regexp.MustCompile(`(?m)([^.\n]*): (conch .*?)(?:\. |$)`)
 
-// offers runs a line, and returns the commands that it prints about the lock. It checks their order.
+// offers runs a line, and returns the commands that it prints about the lock. At most one ends a hold.
 func (m *machine) offers(line string) (commands []string) {
 	m.t.Helper()
 	said := m.run(0, line)
@@ -104,10 +114,13 @@ func (m *machine) offers(line string) (commands []string) {
 		if ends && !strings.Contains(command, " --token ") {
 			m.t.Errorf("%s can hit a later holder", command)
 		}
-		if strings.Contains(command, "--now") && (!forced || !strings.Contains(condition, "work has stopped")) {
-			m.t.Errorf("--now comes first, or without its condition:\n%s", said)
+		if strings.Contains(command, "--now") && !strings.Contains(condition, "work has stopped") {
+			m.t.Errorf("--now comes without its condition:\n%s", said)
 		}
-		commands, forced = append(commands, command), forced || ends
+		commands = append(commands, command)
+	}
+	if strings.Count(said, "conch unlock") > 1 {
+		m.t.Errorf("%s offers several unlocks:\n%s", line, said)
 	}
 	if len(commands) == 0 && (!forced || strings.Contains(said, "reservation")) {
 		m.t.Fatalf("%s offers no command:\n%s", line, said)

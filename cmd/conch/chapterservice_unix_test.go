@@ -167,7 +167,11 @@ func TestChaptersSeeing(t *testing.T) {
 		longtest.Skip(t)
 	}
 	t.Parallel()
-	keepConsoles(t, "../../docs/troubleshooting.md", 3, shellAtB(t))
+	dir := system.ShortDir(t)
+	addr := "unix:" + filepath.Join(dir, "conch.sock")
+	conchtest.Start(t, addr, "init", "--local", "--name", "web1", "--dir", dir)
+	conchtest.Wait(t, "the peer", func() bool { return conchtest.Start(t, addr, "status").Wait() == exit.OK })
+	keepConsoles(t, "../../docs/troubleshooting.md", 3, shellWithConch(t, "CONCH_ADDR="+addr))
 }
 
 // And in docs/jobs.md.
@@ -200,10 +204,16 @@ func shellAtB(t *testing.T) func(command string) string {
 		code, _, _ := runConch(t, "status", "--addr", c.Peers[0].Addr())
 		return code == exit.OK
 	})
+	return shellWithConch(t, "CONCH_ADDR="+c.Peers[1].Addr(), "A="+c.Peers[0].Addr())
+}
+
+// shellWithConch is newShell with the command conch in PATH.
+func shellWithConch(t *testing.T, env ...string) func(command string) string {
+	t.Helper()
 	dir := t.TempDir()
 	script := fmt.Sprintf("#!/bin/sh\nexec %s \"$@\"\n", os.Args[0])
 	if err := os.WriteFile(filepath.Join(dir, "conch"), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	return newShell(t, "PATH="+dir+":"+os.Getenv("PATH"), "CONCH_ADDR="+c.Peers[1].Addr(), "A="+c.Peers[0].Addr())
+	return newShell(t, append(env, "PATH="+dir+":"+os.Getenv("PATH"))...)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/conchlock/conch/internal/peer/gate"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/rpc/fault"
-	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -95,7 +94,8 @@ func (a audited) steerReserved(ctx context.Context, lock string, h view.Holder, 
 	case token != 0 && token != h.Token && token != r.Token:
 		return h, fmt.Errorf("%w, %d", fault.ErrOtherToken, h.Token)
 	case !d.End && h.IsReservation():
-		return h, fault.Errorf(fault.ErrSilent, "it is reserved, and the owner of a reservation cannot be asked. To end the reservation: %s", words.ForceUnlock(lock, r.Token, "TEXT"))
+		next := (&view.Lock{Name: lock, Holder: &h}).NextStep(time.Now())
+		return h, fault.Errorf(fault.ErrSilent, "it is reserved, and the owner of a reservation cannot be asked. %s: %s", next.To, next.Command)
 	case h.Silent:
 		return h, fmt.Errorf("%w: %s; try again when the lease of its step has ended", fault.ErrSilent, h.Peer)
 	case !d.End:

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,8 +26,8 @@ type viewOptions struct {
 	local settings.Client
 	watch bool
 	json  bool
-	lock  string                                       // the argument; empty: all locks
-	write func(w io.Writer, v *view.View, lock string) // of conch locks and conch why
+	lock  string                                                         // the argument; empty: all locks
+	write func(w io.Writer, v *view.View, lock string, jobs ...view.Job) // of conch locks and conch why
 }
 
 func (o *viewOptions) add(cmd *cobra.Command) {
@@ -37,7 +38,7 @@ func (o *viewOptions) add(cmd *cobra.Command) {
 
 // Locks returns conch locks.
 func Locks() *cobra.Command {
-	o := viewOptions{write: func(w io.Writer, v *view.View, _ string) {
+	o := viewOptions{write: func(w io.Writer, v *view.View, _ string, _ ...view.Job) {
 		show.Locks(w, v)
 		show.Silent(w, v)
 	}}
@@ -176,10 +177,9 @@ func (o *viewOptions) complete(ctx context.Context, c *client.Client, v *view.Vi
 }
 
 func (o *viewOptions) print(out io.Writer, seen sight) {
-	o.write(out, seen.View, o.lock)
-	if seen.Jobs != nil {
-		show.WhyJob(out, seen.Jobs)
-	}
+	jobs := cmp.Or(seen.Jobs, new(view.Jobs))
+	o.write(out, seen.View, o.lock, jobs.Jobs...)
+	show.WhyJob(out, jobs)
 }
 
 // encode prints JSON, in one line if more will follow.

@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/text/age"
 	"github.com/conchlock/conch/internal/text/words"
@@ -125,9 +126,7 @@ func (o *pauseOptions) store(ctx context.Context, cmd *cobra.Command, c *client.
 func (o *pauseOptions) awaitRun(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
 	cmd.PrintErrf("The pause of %s is stored, so no further run begins. Waiting for the current run or reservation to end.\n", o.lock)
 	v, _ := exit.Within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, o.lock) })
-	if h := v.Lock(o.lock).Holder; h != nil { // After an error, the view has no holder.
-		cmd.PrintErrf("To end it: %s\n", words.ForceUnlock(o.lock, h.Token, "it is paused"))
-	}
+	show.NextStep(cmd.ErrOrStderr(), v.Lock(o.lock), v.At) // After an error, the view has no holder.
 	_, err := c.PauseJob(ctx, o.lock, 0, o.length, o.request)
 	switch {
 	case err == nil:

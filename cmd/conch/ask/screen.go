@@ -53,7 +53,7 @@ func still(v *view.View) *view.View {
 			if !h.Deadline.IsZero() {
 				h.Deadline = then
 			}
-			h.Reservation = stillReservation(h.Reservation)
+			h.Reservation = stillReservation(h.Reservation, v.At)
 			l.Holder = &h
 		}
 		sharers := l.Sharers
@@ -80,11 +80,15 @@ func still(v *view.View) *view.View {
 }
 
 // stillReservation is a reservation, or nil, without its times.
-func stillReservation(r *view.Reservation) *view.Reservation {
+func stillReservation(r *view.Reservation, now time.Time) *view.Reservation {
 	if r == nil {
 		return nil
 	}
-	return &view.Reservation{Token: r.Token, Label: r.Label, Ended: r.Ended}
+	s := &view.Reservation{Token: r.Token, Label: r.Label, Ended: r.Ended}
+	if r.Ended != "" && r.RenewedRecently(now) { // The next step depends on that.
+		s.Renewed = time.Unix(0, 0)
+	}
+	return s
 }
 
 // stillJobs is a list of jobs, or nil, without what changes as time passes.
@@ -97,7 +101,7 @@ func stillJobs(list *view.Jobs) *view.Jobs {
 		if j.Running != nil {
 			j.Running = &view.Run{Key: j.Running.Key, By: j.Running.By}
 		}
-		j.Reservation = stillReservation(j.Reservation)
+		j.Reservation = stillReservation(j.Reservation, list.At)
 		s.Jobs = append(s.Jobs, j)
 	}
 	return &s

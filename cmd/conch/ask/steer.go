@@ -69,8 +69,9 @@ func Unlock() *cobra.Command {
 			"longer renewed. The next waiter gets the lock when the holder has released it or the lease\n" +
 			"has ended, and never before. The peers record this in audit.log, in their state directories.\n\n" +
 			"If the holder's peer is down, you do not need this command: the lease ends by itself.\n\n" +
-			"A lock from --lease or conch acquire stays reserved for the rest of its time, even if its owner\n" +
-			"is dead. --now frees the lock at once. If the work has not stopped, the lock then has two holders.\n\n" +
+			"A command with --lease is told to stop within 10 seconds, and then releases the lock. If the owner\n" +
+			"of a lock from --lease or conch acquire is dead, the lock stays reserved for the rest of its time.\n" +
+			"--now frees the lock at once. If the work has not stopped, the lock then has two holders.\n\n" +
 			"The exit code is 1 if no hold was ended, and 69 if no peer answers.",
 		Example: "  conch unlock --force nightly-report --token 17 --reason 'it has hung since midnight'",
 		Args:    cobra.MatchAll(oneLock(&o.lock), o.checkAuthor, o.checkForce),
@@ -130,6 +131,9 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	}
 	if h.Reservation != nil {
 		fmt.Fprintln(cmd.OutOrStdout(), o.endedReservation(h))
+		if !o.now {
+			show.NextStep(cmd.OutOrStdout(), view.Lock{Name: o.lock, Holder: &h}, time.Now())
+		}
 		return nil
 	}
 	what, when := "The lock", "when the holder releases it"
@@ -182,8 +186,7 @@ func (o *steerOptions) endedReservation(h view.Holder) string {
 	case o.now:
 		return fmt.Sprintf("%s: removed %s. The lock is free when the step at peer %s has ended, in %s at the latest.", o.lock, whose, h.Peer, show.Precise(time.Until(h.Deadline)))
 	}
-	return fmt.Sprintf("%s: ending %s. The lock is free when the owner releases it, or in %s.\n%s",
-		o.lock, whose, age.Format(time.Until(r.Until)), show.FreeNow(o.lock, r.Token, o.request.Reason))
+	return fmt.Sprintf("%s: ending %s. The lock is free when the owner releases it, or in %s at the latest.", o.lock, whose, age.Format(time.Until(r.Until)))
 }
 
 // steered gives a refusal of the peer's its exit code: a peer was there.

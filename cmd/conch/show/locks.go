@@ -9,7 +9,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -128,8 +127,8 @@ func asFar(v *view.View) string {
 	return ""
 }
 
-// Why writes all about one lock.
-func Why(out io.Writer, v *view.View, name string) {
+// Why writes all about one lock. If the lock's job has a next step, Why leaves the advice to WhyJob.
+func Why(out io.Writer, v *view.View, name string, jobs ...view.Job) {
 	l := v.Lock(name)
 	switch h := l.Holder; {
 	case len(l.Sharers) > 0:
@@ -142,8 +141,6 @@ func Why(out io.Writer, v *view.View, name string) {
 		fmt.Fprintf(out, "  lease  %s\n", leaseText(h, v.At))
 		if h.Ended != "" {
 			fmt.Fprintf(out, "  ended  %s\n", h.Ended)
-		} else if len(l.Waiters) > 0 && !h.Silent && !h.Leads && !h.Deadline.IsZero() {
-			fmt.Fprintf(out, "If the holder is stuck: %s\n", words.ForceUnlock(name, h.Token, "TEXT"))
 		}
 	case l.Lent != nil:
 		fmt.Fprintf(out, "%s is %s\n", name, l.Explain(v.At))
@@ -151,6 +148,9 @@ func Why(out io.Writer, v *view.View, name string) {
 		fmt.Fprintf(out, "cannot tell whether %s is held: %s\n", name, v.Incomplete)
 	default:
 		fmt.Fprintf(out, "%s is not held%s\n", name, asFar(v))
+	}
+	if mayBeStuck(&l) && !slices.ContainsFunc(jobs, func(j view.Job) bool { return j.NextStep(v.At).To != "" }) {
+		NextStep(out, l, v.At)
 	}
 	if l.Holder == nil && l.Lent == nil && (len(l.Waiters) > 0 || l.Blocked != "") {
 		fmt.Fprintln(out, l.Explain(v.At))
@@ -183,7 +183,7 @@ func whyReserved(out io.Writer, v *view.View, l *view.Lock) {
 	case left < 0:
 		fmt.Fprint(out, ".\nIts time is over, so it is free as soon as a majority of the voters can store that.\n")
 	case r.Ended != "":
-		fmt.Fprintf(out, ".\nIt is free in %s, and cannot be renewed.\n", Age(left))
+		fmt.Fprintf(out, ".\nIt cannot be renewed, and is free when its owner releases it, or in %s.\n", Age(left))
 	default:
 		fmt.Fprintf(out, ".\nIt is free in %s, unless it is renewed.\n", Age(left))
 	}
@@ -197,12 +197,22 @@ func whyReserved(out io.Writer, v *view.View, l *view.Lock) {
 	if l.Blocked != "" {
 		fmt.Fprintln(out, l.Blocked)
 	}
-	fmt.Fprintf(out, "To end it safely: %s\n%s\n", words.ForceUnlock(l.Name, r.Token, "TEXT"), FreeNow(l.Name, r.Token, "TEXT"))
 }
 
-// FreeNow offers --now, which can give a lock two holders. It may only follow the plain forced unlock.
-func FreeNow(lock string, token uint64, reason string) string {
-	return "If the lock stays reserved, and you know that the owner's work has stopped: " + words.ForceUnlock(lock, token, reason) + " --now"
+// NextStep writes what to do next to take a lock from its holder, if there is anything to do.
+func NextStep(out io.Writer, l view.Lock, now time.Time) {
+	if next := l.NextStep(now); next.To != "" {
+		fmt.Fprintf(out, "%s: %s\n", next.To, next.Command)
+	}
+}
+
+// mayBeStuck reports whether a lock is reserved, or others wait for a single holder that is no leader.
+func mayBeStuck(l *view.Lock) bool {
+	h := l.Holder
+	if h == nil || len(l.Sharers) > 0 {
+		return false
+	}
+	return h.Reservation != nil || len(l.Waiters) > 0 && !h.Leads && !h.Deadline.IsZero()
 }
 
 // whyShared writes who shares a lock.

@@ -342,9 +342,8 @@ func TestStates(t *testing.T) {
 		"Check that its scheduler starts it, and that nobody else holds its lock. To run it now: conch lock x --rerun -- COMMAND")
 	l.try(daily, hours(29), -1)
 	l.explain(hours(51.9), view.JobRunning, "")
-	l.explain(hours(52), view.JobHung, "x hangs: it has been running on web1 for 23h0m, so its next run is overdue. "+
-		"To limit its runs, use --max-time. To end this run: conch unlock x --force --token 2 --reason 'it hangs'. "+
-		"To stop the job everywhere: conch jobs pause x --no-wait && conch unlock x --force --token 2 --reason 'it is paused'")
+	l.explain(hours(52), view.JobHung, "x hangs: it has been running on web1 for 23h0m. "+
+		"To limit its runs, use --max-time. To end this run: conch unlock x --force --token 2 --reason 'it hangs'")
 	l.must(l.Fail(l.token, hours(52), 124, "it took too long"))
 	l.explain(hours(52), view.JobFailed, "x failed on web1 at 04:00 UTC (exit code 124: it took too long). To run it again: conch lock x --rerun -- COMMAND")
 	l.try(daily, hours(52), -1)

@@ -69,7 +69,7 @@ func historyOf(s Source, job string) question {
 		n := News{History: &history}
 		if j := history.Job; j != nil {
 			d := digest(*j, history.At.Local())
-			if j.State != view.JobPaused && j.State != view.JobHung { // Their advice covers that.
+			if j.State != view.JobPaused { // Its advice covers that.
 				d.Steps = append(d.Steps, j.StopEverywhere())
 			}
 			n.Digests = map[string]Digest{j.Name: d}
