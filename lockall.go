@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Holds is several locks that are held together. Its methods are safe for concurrent use.
@@ -99,6 +100,11 @@ func (h *Holds) add(ctx context.Context, stop context.CancelCauseFunc, m *Mutex,
 
 // giveBack unlocks what is held when LockAll fails. What was lost has its error already.
 func (h *Holds) giveBack() error {
+	var undoing sync.WaitGroup
+	for _, hold := range h.list {
+		undoing.Go(hold.undoBegin)
+	}
+	undoing.Wait()
 	err := h.Unlock()
 	if errors.Is(err, ErrLost) || errors.Is(err, ErrClosed) {
 		return nil

@@ -14,6 +14,8 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"nobody looks whether it is done", "Every|OnceMore", "../jobs/memo/Memo.success", "if same(done.GetKey()) {", `if same("") {`},
 	{"it runs if that is not known", "OnceMore", "../../Hold.undone", `return fmt.Errorf("%w: cannot tell whether %s has already run: %w", ErrNoRecord, what, err)`, "_ = what\nreturn nil"},
 	{"it runs although its record cannot be kept", "RecordCannotBeKept", "../../Hold.begin", `return fmt.Errorf("%w: cannot record the start of %q: %w", ErrNoRecord, r.Key, err)`, "return nil"},
+	{"a start that runs nothing keeps its attempt", "GivesItsAttemptBack", "../../Hold.undoBegin", "m.UndoStart(h.run.before, h.inner.Token())", ""},
+	{"a run that has failed gives its attempt back", "GivesItsAttemptBack", "../../Hold.Fail", "errors.Is(reason, fault.ErrNotStarted)", "true"},
 	{"a run that was told to stop counts as done", "ToldToStop", "../../Hold.finish", "err == nil && ctx.Err() != nil", "false"},
 	{"a loss while looking ends the wait", "OnceMore", "../../Mutex.acquireForRun", "errors.Is(err, ErrLost) && ctx.Err() == nil", "errors.Is(err, ErrLost) && ctx.Err() != nil"},
 	{"periods begin with the zone of the caller", "Period", "../jobs/period/Schedule.At", "t.UTC().Add(-s.at)", "t.Add(-s.at)"},

@@ -17,6 +17,7 @@ func TestMistakes(t *testing.T) {
 		{"conch hold releases a lock while its program may be at work", "TestHoldEnds", "runHold", "in.consents(hold.Deadline(), patience)", "patience > 0"},
 		{"conch hold takes a crash for a success", "TestHoldOnce", "runHold", "hold, in.done", "hold, true"},
 		{"a deployment goes on without its paused migration", "TestPausedStart", "lockOptions.without", `o.once.once != ""`, "false"},
+		{"a command that has run gives its attempt back", "TestAttempts", "onceFlags.record", "case r.Err != nil:", "case r.Err != nil, r.Code == 1:"},
 		{"conch lock ignores --attempts", "TestAttempts", "onceFlags.check", "WithAttempts(o.attempts)", "WithAttempts(conch.MaxAttempts)"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")

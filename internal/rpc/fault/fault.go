@@ -48,6 +48,10 @@ var (
 	ErrRemoved       = errors.New("the peer is no longer a member of its cluster")
 )
 
+// ErrNotStarted marks the failure of a run whose work has certainly not started, so that the run uses up no
+// attempt. It is never sent to a peer.
+var ErrNotStarted = errors.New("the work was not started")
+
 // Only the service has these kinds.
 var (
 	ErrNoSession    = errors.New("the session has ended")
