@@ -25,7 +25,7 @@ func (l *lock) try(s memo.Start, at time.Time, code int) memo.Verdict {
 	switch {
 	case !v.Runs() || code < 0:
 	case code == 0:
-		l.must(l.Complete(memo.Run{Key: v.Key}, l.token, at))
+		l.must(l.Complete(memo.Start{Run: memo.Run{Key: v.Key}}, l.token, at))
 	default:
 		l.must(l.Fail(l.token, at, code, fmt.Sprint("the command has ended with exit code ", code)))
 	}
@@ -353,5 +353,24 @@ func TestStates(t *testing.T) {
 	l.try(following(l.every("1h", "")), hours(0), -1)
 	if long, hung := l.job(hours(1.9)), l.job(hours(2)); long.State != view.JobRunning || hung.State != view.JobHung {
 		t.Errorf("a job with periods is %s, and then %s", long.State, hung.State)
+	}
+}
+
+// Complete stores a run as Add does, whether the run is open, has failed or has succeeded already.
+func TestCompleteStoresTheWholeRun(t *testing.T) {
+	for _, attempts := range []int{0, 2} {
+		for _, code := range []int{-1, 3, 0} {
+			l, s := newLock(t), once(strings.Repeat("k", memo.MaxKey), attempts)
+			s.By, s.Program, s.At = strings.Repeat("é", 100), "report", friday().Add(999*time.Microsecond)
+			l.try(s, s.At, code)
+			s.Took = 1999 * time.Microsecond
+			var want memo.Memo
+			want.Replace(l.Memo)
+			l.must(want.Add(s.Run))
+			l.must(l.Complete(s, l.token, friday().Add(s.Took)))
+			if !slices.Equal(l.Digest(), want.Digest()) {
+				t.Errorf("got %v, want %v", l.Message(), want.Message())
+			}
+		}
 	}
 }
