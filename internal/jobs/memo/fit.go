@@ -109,7 +109,7 @@ func (m *Memo) skipWarning(s Start) string {
 		return fmt.Sprintf("this start is skipped, because a change of the clocks has put it into the same period as the previous one, %s: give the job its cron expression and time zone (--schedule and --zone)", r.Key)
 	case m.isExtra(s, r):
 		return fmt.Sprintf("this start is skipped, because this machine has already done %s, and no later run is due by the schedule %q. "+
-			"If cron has started the job, give --schedule the same times as cron", runName(r.Key), s.Schedule)
+			"If cron has started the job, give --schedule the same times as cron. If the extra starts are meant to make up for a missed run, use --every instead", runName(r.Key), s.Schedule)
 	}
 	return ""
 }
