@@ -78,7 +78,10 @@ func (w *World) FailAfter(machine string, writes int) {
 
 // write counts a write for FailAfter. The caller holds d.mu.
 func (d *disk) write() error {
-	if d.full || d.failsAt == 1 {
+	if err := d.attempt(true); err != nil {
+		return err
+	}
+	if d.failsAt == 1 {
 		return errFull
 	}
 	d.failsAt = max(0, d.failsAt-1)

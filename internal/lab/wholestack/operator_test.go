@@ -27,6 +27,10 @@ type operator struct {
 	crowded    string // the peer that is overloaded
 	relieve    func() // ends that
 	probes     int
+
+	// These are set only in TestFrailStack.
+	disks map[string]virtual.DiskFault // the bad ones
+	trial func(peer string)            // what probe tries in place of trySurvival
 }
 
 // snapshot is a copy of the disk of a running peer.
@@ -215,7 +219,7 @@ func (o *operator) stop(peer string) {
 	if o.snapshot != nil && o.snapshot.of == peer {
 		o.snapshot = nil // The others refuse a copy from before a restart.
 	}
-	if o.down[peer] = true; o.rng.IntN(2) == 0 {
+	if o.down[peer] = true; o.rng.IntN(2) == 0 || o.disks[peer] == virtual.Hung {
 		o.logf("* crash %s", peer)
 		o.cluster.Crash(peer)
 		return

@@ -14,7 +14,7 @@ const settling = 2 * longestTTL
 func (o *operator) awaitReady() {
 	err := eventually(func(context.Context) error {
 		for _, peer := range o.cluster.Peers() {
-			if err := peer.Ready(); err != nil {
+			if err := peer.Ready(); err != nil && slices.Contains(o.names, peer.Name()) {
 				return fmt.Errorf("%s is not ready: %w", peer.Name(), err)
 			}
 		}
@@ -26,8 +26,8 @@ func (o *operator) awaitReady() {
 	o.wait(longestTTL)
 }
 
-// probe checks that every peer that says it is ready grants a lock. If mayStop is set, it then stops
-// as many voters as one of these peers claims to survive, and asks that peer for another lock.
+// probe checks that every peer that says it is ready grants a lock. If mayStop is set, it then asks
+// one of these peers what the cluster can spare, and tries the answer.
 func (o *operator) probe(mayStop bool) {
 	if o.wait(settling); o.invited() {
 		o.awaitRest()
@@ -51,7 +51,16 @@ func (o *operator) probe(mayStop bool) {
 	if len(ready) == 0 || !mayStop {
 		return
 	}
-	peer := pick(o.rng, ready)
+	if peer := pick(o.rng, ready); o.trial != nil {
+		o.trial(peer)
+	} else {
+		o.trySurvival(peer, ready)
+	}
+}
+
+// trySurvival stops as many other voters as a peer claims to survive, or as the readiness of all voters
+// implies, and asks that peer for a plain lock.
+func (o *operator) trySurvival(peer string, ready []string) {
 	voters := o.voters()
 	claimed := max(0, o.cluster.Peer(peer).Health().Survives)
 	// An operator who restarts one voter at a time relies on this.
@@ -80,7 +89,10 @@ func (o *operator) freshLock() string {
 
 // lockOnce takes and releases a fresh lock.
 func (o *operator) lockOnce(peer string) error {
-	lock := o.freshLock()
+	return o.lockAt(peer, o.freshLock())
+}
+
+func (o *operator) lockAt(peer, lock string) error {
 	return within(3*longestTTL, func(ctx context.Context) error {
 		h, err := o.cluster.Peer(peer).Mutex(lock).Lock(ctx)
 		if err != nil {
