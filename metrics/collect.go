@@ -83,11 +83,13 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	gauge(held, float64(holds))
 	gauge(wanted, float64(wants))
 	gauge(waiting, float64(calls))
+	if s.Store.Limit > 0 || s.Store.Failing {
+		gauge(storeFault, number(s.Store.Failing), "failing")
+	}
 	if s.Store.Limit > 0 {
 		gauge(storeUsed, float64(s.Store.Used))
 		gauge(storeLimit, float64(s.Store.Limit))
 		gauge(storeFault, number(s.Store.Blank), "blank")
-		gauge(storeFault, number(s.Store.Failing), "failing")
 		gauge(storeFault, number(s.Store.DiskLow), "disk_low")
 		gauge(reserved, float64(s.Reservations))
 		for _, metric := range slices.Concat(m.reserved.collect(peer, s.Reservations, m.limit), m.jobs.collect(peer, m.limit)) {

@@ -1406,8 +1406,11 @@ components:
           description: "it is up, and is not known to abstain"
           type: boolean
         reason:
-          description: "why it does not vote, and what to do about it"
+          description: "why it does not vote or, if it does, why survives leaves it out"
           type: string
+        failing:
+          description: "it cannot write to its disk"
+          type: boolean
     Store:
       type: object
       description: "Store describes the notes and runs that a voter keeps."

@@ -19,7 +19,7 @@ type scene struct {
 }
 
 // surveyWith is surveyOf for a cluster that pins keys and whose members announce their presence. After
-// the members, "; a/c" breaks a link, "; ab=x" puts members into a site, "; leaving=a", "; older=a" and
+// the members, "; a/c" breaks a link, "; ab=x" puts members into a site, "; leaving=a", "; failing=a", "; older=a" and
 // "; upgraded=a" say that of members, and "; self=b", "; want=5" and "; off" change who looks and the policy.
 func surveyWith(text string) *Survey {
 	members, rest, _ := strings.Cut(text, ";")
@@ -42,6 +42,7 @@ func surveyWith(text string) *Survey {
 	for _, m := range s.Members {
 		p, said := s.Peers[m.Name], membership.Presence{Leaving: strings.Contains(values["leaving"], string(m.Name))}
 		said.NoPair = strings.Contains(values["upgraded"], string(m.Name))
+		said.Failing = strings.Contains(values["failing"], string(m.Name))
 		for _, other := range s.Members {
 			if other != m && linked(m, other) {
 				said.Reaches = append(said.Reaches, other.Name)
@@ -104,6 +105,14 @@ func TestAutopilot(t *testing.T) {
 		"a b- c- d? e?":       "",
 		"a b c*":              "1s: a b c?",
 		"a b c*; off":         "",
+
+		"a b c d?; failing=c":             "",
+		"a b c d; failing=c":              "",
+		"a b c? d?; failing=c":            "1s: a b c? d",
+		"a b c- d?; failing=b":            "",
+		"a b c- d?; failing=d":            "",
+		"a b c- d?; failing=d leaving=a":  "",
+		"a b c d e- f?; failing=d want=5": "10m1s: a b c d e? f?",
 
 		"a b c d?; a/c":            "", // The voter b reaches c.
 		"a b c d?; a/c b/c":        "10m1s: a b c? d?",

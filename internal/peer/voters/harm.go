@@ -14,7 +14,8 @@ import (
 const maxProbes = 3
 
 // harm returns a broken link because of which a move would cost a running member its majority, or
-// zero. A link whose state is unknown counts as working before the move, and as broken after it.
+// zero. A link whose state is unknown counts as working before the move, and as broken after it. So
+// does a link to a voter that cannot store, because any new version ends that voter.
 func (s *Survey) harm(m move) (broken [2]algo.PeerName) {
 	before := s.Voters()
 	var after []algo.PeerName
@@ -24,7 +25,9 @@ func (s *Survey) harm(m move) (broken [2]algo.PeerName) {
 	case view.StepRemove:
 		after = slices.DeleteFunc(slices.Clone(before), func(name algo.PeerName) bool { return name == m.member })
 	default:
-		return broken
+		if after = before; !slices.ContainsFunc(before, s.fails) {
+			return broken
+		}
 	}
 	running, wiped := s.running(), s.votersThatAre(view.MemberWiped)
 	majority := func(voters []algo.PeerName, reaches func(algo.PeerName) bool) bool {
@@ -41,8 +44,14 @@ func (s *Survey) harm(m move) (broken [2]algo.PeerName) {
 		}
 		// An older member does not probe. Unless the spare probes it, it would keep the cluster at one voter for ever.
 		trusted := len(before) == 1 && s.Peers[name].Older && (s.Peers[m.member].Older || !slices.Contains(s.probed(), name))
-		reaches := func(voter algo.PeerName) bool { linked, _ := s.Linked(name, voter); return linked || trusted }
+		reaches := func(voter algo.PeerName) bool {
+			linked, _ := s.Linked(name, voter)
+			return (linked || trusted) && !s.fails(voter)
+		}
 		if running[name] && majority(before, keeps) && !majority(after, reaches) {
+			if i := slices.IndexFunc(after, s.fails); i >= 0 {
+				return [2]algo.PeerName{name, after[i]}
+			}
 			// A link to a voter that runs is the one to repair, if there is such a link.
 			others := slices.DeleteFunc(slices.Clone(after), func(v algo.PeerName) bool { return !running[v] })
 			return [2]algo.PeerName{name, cmp.Or(s.firstUnlinked(name, others), s.firstUnlinked(name, slices.Concat(after, wiped)))}

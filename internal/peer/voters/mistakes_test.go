@@ -13,6 +13,8 @@ func TestMistakes(t *testing.T) {
 		{"an invitation is not spent", "Admit", "spend", "c.Invitations[i].Uses--", ""},
 		{"a plan relies on a voter that has lost its disk", "Plan", "Survey.missing", "s.state(m) == view.MemberUp", "s.Peers[m.Name].Up"},
 		{"broken links cost no tolerance", "SurvivesEveryPatternOfLinks", "Survey.reached", "linked || !known", "linked || known"},
+		{"a plan relies on a voter that cannot store", "ChangesBesideTrouble", "planner.step", "p.checkDisks(action, peer, next)", ""},
+		{"a plan relies on a broken link", "ChangesBesideTrouble", "Survey.vet", "s.checkLinks(p)", ""},
 		{"an invitation does not expire", "Admit", "spend", "now.Unix() >= invitation.Expires", "false"},
 		{"a name is taken from another address", "Admit", "admit", "known && m.Addr != j.Addr && (m.Key == j.Key && m.Votes || m.Key != j.Key && !slices.Contains(dead, m.Key))", "false"},
 		{"a member's name needs no invitation", "Admit", "admit", "!c.Pins(algo.MemberKey, string(j.Name), j.Key)", "!known"},

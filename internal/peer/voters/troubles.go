@@ -54,13 +54,13 @@ func (s *Survey) siteTolerance() (sites int, critical []string) {
 	return len(votes), critical
 }
 
-// outside lists the voters that work, apart from those in a site.
+// outside lists the voters that work and can store, apart from those in a site.
 func (s *Survey) outside(site string) []algo.PeerName {
-	return slices.DeleteFunc(s.working(), func(name algo.PeerName) bool { return s.Peers[name].Site == site })
+	return slices.DeleteFunc(s.storing(), func(name algo.PeerName) bool { return s.Peers[name].Site == site })
 }
 
 // siteWarnings warns if the cluster could survive the loss of any site, but does not. That takes
-// three sites. A voter that is down has a warning of its own, and so has a broken link.
+// three sites. A voter that is down or cannot store has a warning of its own, and so has a broken link.
 func (s *Survey) siteWarnings(h *view.Health) []string {
 	sites := make(map[string]bool)
 	var unnamed []string
@@ -77,7 +77,7 @@ func (s *Survey) siteWarnings(h *view.Health) []string {
 	switch {
 	case len(sites) > 0 && len(unnamed) > 0:
 		return []string{fmt.Sprintf("cannot tell whether the cluster survives the loss of a site: the setting site is missing at %s", words.List(unnamed))}
-	case len(sites) < 3 || crowded < 0 || len(s.missing(s.Configuration)) > 0:
+	case len(sites) < 3 || crowded < 0 || len(s.storing()) < len(s.Voters()):
 		return nil
 	}
 	return []string{fmt.Sprintf("too many voters are in the site %s, so locks stop if that site fails; conch voters says how votes move", h.CriticalSites[crowded])}

@@ -14,7 +14,7 @@ func EncodeHealth(h view.Health) *conchv1.Health {
 		to.Troubles = append(to.Troubles, string(kind))
 	}
 	for _, v := range h.Voters {
-		to.Voters = append(to.Voters, &conchv1.Voter{Name: v.Name, State: string(v.State), Votes: v.Votes, Reason: v.Reason})
+		to.Voters = append(to.Voters, &conchv1.Voter{Name: v.Name, State: string(v.State), Votes: v.Votes, Reason: v.Reason, Failing: v.Failing})
 	}
 	return to
 }
@@ -29,7 +29,7 @@ func DecodeHealth(r *conchv1.Roll) view.Health {
 		to.Troubles = append(to.Troubles, view.Trouble(kind))
 	}
 	for _, v := range h.GetVoters() {
-		to.Voters = append(to.Voters, view.Voter{Name: v.GetName(), State: view.MemberState(v.GetState()), Votes: v.GetVotes(), Reason: v.GetReason()})
+		to.Voters = append(to.Voters, view.Voter{Name: v.GetName(), State: view.MemberState(v.GetState()), Votes: v.GetVotes(), Reason: v.GetReason(), Failing: v.GetFailing()})
 	}
 	return to
 }

@@ -489,9 +489,10 @@ func (x *Health) GetCriticalSites() []string {
 type Voter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`   // up, down, or wiped (it has lost the directory to which its vote belongs)
-	Votes         bool                   `protobuf:"varint,3,opt,name=votes,proto3" json:"votes,omitempty"`  // it is up, and is not known to abstain
-	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // why it does not vote, and what to do about it
+	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`      // up, down, or wiped (it has lost the directory to which its vote belongs)
+	Votes         bool                   `protobuf:"varint,3,opt,name=votes,proto3" json:"votes,omitempty"`     // it is up, and is not known to abstain
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`    // why it does not vote or, if it does, why survives leaves it out
+	Failing       bool                   `protobuf:"varint,5,opt,name=failing,proto3" json:"failing,omitempty"` // it cannot write to its disk
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -552,6 +553,13 @@ func (x *Voter) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *Voter) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
 }
 
 // Store describes the notes and runs that a voter keeps.
@@ -922,12 +930,13 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\x05local\x18\x06 \x01(\bR\x05local\x12\x1a\n" +
 	"\btroubles\x18\a \x03(\tR\btroubles\x12\x14\n" +
 	"\x05sites\x18\b \x01(\rR\x05sites\x12%\n" +
-	"\x0ecritical_sites\x18\t \x03(\tR\rcriticalSites\"_\n" +
+	"\x0ecritical_sites\x18\t \x03(\tR\rcriticalSites\"y\n" +
 	"\x05Voter\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
 	"\x05votes\x18\x03 \x01(\bR\x05votes\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x96\x01\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x18\n" +
+	"\afailing\x18\x05 \x01(\bR\afailing\"\x96\x01\n" +
 	"\x05Store\x12\x12\n" +
 	"\x04used\x18\x01 \x01(\x03R\x04used\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x03R\x05limit\x12\x14\n" +

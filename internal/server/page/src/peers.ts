@@ -70,7 +70,7 @@ function condition(peer: Link, status: Status, unreached: string[]): Condition {
   const self = peer.name === status.name;
   const voter = status.health.voters?.find((v: { name: string }): boolean => v.name === peer.name);
   const troubles = [
-    voter && !voter.votes ? voter.reason ?? "" : "",
+    voter?.reason ?? "",
     self && !status.health.ready ? "not ready" : "",
     unreached.length > 0 ? `${list(unreached)} cannot reach it` : "",
   ].filter(Boolean);

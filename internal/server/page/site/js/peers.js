@@ -45,7 +45,7 @@ function condition(peer, status, unreached) {
     const self = peer.name === status.name;
     const voter = status.health.voters?.find((v) => v.name === peer.name);
     const troubles = [
-        voter && !voter.votes ? voter.reason ?? "" : "",
+        voter?.reason ?? "",
         self && !status.health.ready ? "not ready" : "",
         unreached.length > 0 ? `${list(unreached)} cannot reach it` : "",
     ].filter(Boolean);
