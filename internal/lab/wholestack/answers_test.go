@@ -78,26 +78,37 @@ func (o *operator) runningVoters() []string {
 	return slices.DeleteFunc(shuffled(o.rng, o.voters()), func(peer string) bool { return o.cluster.Peer(peer).Err() != nil })
 }
 
-// trySurvives stops any voters, as many as a peer says that the cluster survives. The question comes
-// before any write, as in an idle cluster.
-func (o *operator) trySurvives(peer string) {
-	failures := max(0, o.cluster.Peer(peer).Health().Survives)
-	o.keepsWorking("survives", func() bool {
-		o.logf("* %s says that the cluster survives %d failures", peer, failures)
-		for _, victim := range o.runningVoters()[:failures] {
-			o.stop(victim)
-		}
-		return failures > 0
-	})
+// trySurvives stops any voters, as many as the boldest peer says that the cluster survives. The question
+// comes before any write, as in an idle cluster.
+func (o *operator) trySurvives(string) {
+	failures := 0
+	for _, peer := range o.running() {
+		failures = max(failures, o.cluster.Peer(peer).Health().Survives)
+	}
+	o.logf("* the cluster survives %d failures", failures)
+	o.tryStops("survives", o.runningVoters()[:failures])
 }
 
-func (o *operator) tryCanStop(peer string) {
-	answer := o.cluster.Peer(peer).Status().CanStop()
-	o.keepsWorking("can stop", func() bool {
-		if o.logf("* can %s stop: %+v", peer, answer); answer.Safe {
+// tryCanStop stops one of the peers that say that they can stop.
+func (o *operator) tryCanStop(string) {
+	spared := slices.DeleteFunc(shuffled(o.rng, o.running()), func(peer string) bool {
+		answer := o.cluster.Peer(peer).Status().CanStop()
+		o.logf("* can %s stop: %+v", peer, answer)
+		return !answer.Safe
+	})
+	o.tryStops("can stop", spared[:min(1, len(spared))])
+}
+
+func (o *operator) tryStops(answer string, peers []string) {
+	if len(peers) == 0 {
+		o.count("no: " + answer)
+		return
+	}
+	o.keepsWorking(answer, func() bool {
+		for _, peer := range peers {
 			o.stop(peer)
 		}
-		return answer.Safe
+		return true
 	})
 }
 

@@ -30,6 +30,11 @@
 // Nobody may enter while an owner relies on its reservation, a long lease must survive the outages that
 // conch.WithLease names, and every reservation must end.
 //
+// TestFrailStack mixes read-only, full and hung disks with dead peers and broken links, and acts on each
+// yes: it stops as many voters as the cluster is said to survive, stops a peer that says it can stop, and
+// lets the voters change. Plain locks and jobs that worked before must then work on some machine, and on
+// each one with a good disk and good links. After a refusal, the advice must lead to a healthy cluster.
+//
 // The seed decides the cluster, the programs and the faults. It does not decide the order in which
 // goroutines run, so repeating a failure may take several runs of its seed:
 //

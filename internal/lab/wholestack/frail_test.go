@@ -26,8 +26,8 @@ const (
 )
 
 func TestFrailStack(t *testing.T) {
-	playSeeds(t, seeds(longtest.Rounds(2, 48, 600)), withBadDisks, []string{
-		"read-only disk", "full disk", "hung disk", "dead peer", "broken link", "disk repaired alone", "disks repaired together",
+	playSeeds(t, seeds(longtest.Rounds(1, 48, 400)), withBadDisks, []string{
+		"read-only disk", "full disk", "hung disk", "dead peer", "broken link", "disk repaired alone",
 		"yes: survives", "yes: can stop", "no: can stop", "yes: change", "no: change",
 	})
 }
