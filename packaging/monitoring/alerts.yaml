@@ -65,8 +65,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: The next failure of a voter stops all locks.
-          description: Do not restart a voter. conch status names those that cannot vote.
+          summary: The next failure of a voter stops all jobs, and may stop all locks.
+          description: Do not restart a healthy voter. conch status names those that cannot vote or write to their disks.
 
       - alert: ConchTooFewVoters
         expr: max by (job) (conch_cluster_trouble{kind="too_few_voters"}) == 1
@@ -220,8 +220,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The voter at {{ $labels.instance }} cannot write to its disk.
-          description: Jobs do not run unless a majority of the voters can. conch status shows the error.
+          summary: The peer at {{ $labels.instance }} cannot write to its disk.
+          description: Jobs do not run unless a majority of the voters can. Make room on the disk, repair it, or replace the machine. conch status shows the commands.
 
       - alert: ConchStoreBlank
         expr: conch_store_trouble{kind="blank"} == 1
