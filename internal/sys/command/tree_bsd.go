@@ -38,7 +38,10 @@ func (t *tree) again(now time.Time) time.Time { return now.Add(50 * time.Millise
 func (t *tree) survey() []process { return inGroup(t.group) }
 
 // tracker finds only the group, too. Nothing else is known of who has started whom.
-type tracker struct{ self int }
+type tracker struct {
+	self  int
+	known []process // always empty
+}
 
 func (*tracker) note(job) {}
 
