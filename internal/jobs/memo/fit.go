@@ -105,13 +105,27 @@ func (m *Memo) skipWarning(s Start) string {
 	case !listed:
 	case isEarly(s.Schedule.For(s.Started), r.At) && m.ClockAhead+s.Ahead <= ClockTolerance:
 		return fmt.Sprintf("this start is skipped, because %s ran %s too early, at %s, probably by a wrong clock: conch jobs forget lets it run again", r.By, r.Key, r.At.Format(time.RFC3339))
-	case s.Started.Sub(r.At) > ClockTolerance && s.Schedule.Collides(s.Started):
+	case m.lostToClockChange(s, r):
 		return fmt.Sprintf("this start is skipped, because a change of the clocks has put it into the same period as the previous one, %s: give the job its cron expression and time zone (--schedule and --zone)", r.Key)
 	case m.isExtra(s, r):
 		return fmt.Sprintf("this start is skipped, because this machine has already done %s, and no later run is due by the schedule %q. "+
 			"If cron has started the job, give --schedule the same times as cron. If the extra starts are meant to make up for a missed run, use --every instead", runName(r.Key), s.Schedule)
 	}
 	return ""
+}
+
+// lostToClockChange reports whether a start may be skipped only because the clocks were changed. A job that
+// follows the calendar of a local zone may be started many times in each period. For such a job, the sign
+// is that the previous period has had no success.
+func (m *Memo) lostToClockChange(s Start, done Run) bool {
+	if s.Started.Sub(done.At) <= ClockTolerance || !s.Schedule.Collides(s.Started) {
+		return false
+	}
+	if _, zone := s.Schedule.Source(); s.Schedule.Length() != 0 || zone == time.UTC.String() {
+		return true
+	}
+	_, previousDone := m.success(s.Schedule.For(s.Started).Previous().Key())
+	return !previousDone && len(m.kept.GetRuns()) > 1
 }
 
 // isExtra reports whether a start is one that its cron schedule does not name. The sign is that the

@@ -192,6 +192,25 @@ func TestSkippedStartIsReported(t *testing.T) {
 	}
 }
 
+// In spring, cron moves a daily start at 02:00 into the next period, which costs a day. Hourly starts lose nothing.
+func TestChangeOfClocksIsReportedIfItCostsADay(t *testing.T) {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for step, want := range map[int]int{1: 0, 24: 1} {
+		l, warnings := newLock(t), 0
+		s, err := period.New("day", berlin.String(), 3*time.Hour)
+		l.must(err)
+		for hour := 2; hour < 5*24; hour += step {
+			warnings += len(l.run(s, time.Date(2027, 3, 26, hour, 0, 1, 0, berlin)).Warnings)
+		}
+		if warnings != want {
+			t.Errorf("a start every %d hours gets %d warnings, want %d", step, warnings, want)
+		}
+	}
+}
+
 func TestBacklogOfScheduledTimes(t *testing.T) {
 	l := newLock(t)
 	s := l.cron("* * * * *", "")
