@@ -155,7 +155,10 @@ func (o *operator) tryChange(peer string) {
 		o.pursue(peer, change)
 	} else { // No change is refused then, so only the way out is checked.
 		o.count("change while most disks fail")
-		o.logf("* result: %v", change(peer))
+		err := change(peer)
+		if o.logf("* result: %v", err); err != nil && strings.Contains(err.Error(), "repair that first") {
+			o.count("advised repair")
+		}
 	}
 }
 

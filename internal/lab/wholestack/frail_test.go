@@ -26,9 +26,9 @@ const (
 )
 
 func TestFrailStack(t *testing.T) {
-	playSeeds(t, seeds(longtest.Rounds(1, 48, 400)), withBadDisks, []string{
+	playSeeds(t, seeds(longtest.Rounds(1, 48, 400), 331, 379), withBadDisks, []string{
 		"read-only disk", "full disk", "hung disk", "dead peer", "broken link", "disk repaired alone",
-		"yes: survives", "yes: can stop", "no: can stop", "yes: change", "no: change",
+		"yes: survives", "yes: can stop", "no: can stop", "yes: change", "no: change", "advised repair",
 	})
 }
 

@@ -157,6 +157,9 @@ func (m *Member) RevokeAll(ctx context.Context, by audit.Author) (view.Revoked, 
 
 // newAuthority makes the key of the next CA. It is on disk before any voter can accept its fingerprint.
 func (m *Member) newAuthority() (algo.Key, error) {
+	if err := m.cluster.Load().Survey().CheckOwnDisk(); err != nil {
+		return algo.Key{}, err
+	}
 	ca := privateKey{certs.NewKey()}
 	return ca.fingerprint(), m.update(func(k *keys) { k.addAuthority(ca) })
 }

@@ -27,6 +27,7 @@ func autopilotMistakes(t *testing.T) {
 		{"a voter is demoted without a spare", "Autopilot$", "Survey.replacements", `m.spare != ""`, "true"},
 		{"a step relies on a voter that cannot store", "Autopilot$", "Survey.harm", " && !s.fails(voter)", ""},
 		{"a spare that cannot store gets a vote", "Autopilot$", "Survey.spares", " || p.Failing", ""},
+		{"a step is proposed although most voters cannot store", "Autopilot$", "Survey.harm", "len(failing) > 0", "len(failing) > 9"},
 		{"off is no delay at all", "Autopilot$", "Survey.moves", "s.ReplaceAfter > 0", "true"},
 		{"two sets of rules compete", "OlderVoterDecides$", "Survey.decides", "return s.Peers[name].Older", "return false"},
 		{"an older spare gets a vote that it gives up", "Autopilot$", "Survey.successors", "s.Peers[spares[0]].Older", "false"},

@@ -17,6 +17,9 @@ const maxProbes = 3
 // zero. A link whose state is unknown counts as working before the move, and as broken after it. So
 // does a link to a voter that cannot store, because any new version ends that voter.
 func (s *Survey) harm(m move) (broken [2]algo.PeerName) {
+	if failing := s.blockingDisks(s.Configuration); len(failing) > 0 {
+		return [2]algo.PeerName{s.Self, algo.PeerName(failing[0])} // Even a proposal freezes a voter whose disk hangs.
+	}
 	before := s.Voters()
 	var after []algo.PeerName
 	switch m.action {

@@ -13,12 +13,10 @@ import (
 
 // vet returns the steps that were planned from this survey, or the reason to refuse them.
 func (s *Survey) vet(p *planner) ([]Step, error) {
-	switch {
-	case len(p.steps) == 0 || !s.stores(s.Configuration): // See needsFailing.
-	case s.fails(s.Self):
-		return nil, refuse("%s cannot write to its disk, so it cannot change the cluster. Repair the disk, or make the change on another member. "+
-			"There, conch remove %[1]s takes this machine out", s.Self)
-	case s.quorate(s.working()):
+	if len(p.steps) > 0 {
+		p.err = cmp.Or(s.CheckOwnDisk(), p.err)
+	}
+	if s.stores(s.Configuration) && s.quorate(s.working()) { // Otherwise a change may be the way out.
 		s.checkLinks(p)
 	}
 	if p.err != nil {
@@ -27,37 +25,62 @@ func (s *Survey) vet(p *planner) ([]Step, error) {
 	return p.steps, nil
 }
 
-// checkLinks refuses a plan with a step after which no voter reaches a majority. A link may be missing
+// CheckOwnDisk refuses a change at a peer that cannot store the result, if a majority of the voters can.
+func (s *Survey) CheckOwnDisk() error {
+	if !s.avoids(s.Self) {
+		return nil
+	}
+	return refuse("%s cannot write to its disk, so it cannot change the cluster. Repair the disk, or make the change on another member. "+
+		"There, conch remove %[1]s takes this machine out", s.Self)
+}
+
+// checkLinks refuses a plan with a step after which a voter lacks a majority. A link may be missing
 // only because a member has just started or got its vote, so the plan waits in those cases.
 func (s *Survey) checkLinks(p *planner) {
 	for _, step := range p.steps {
 		after := p.Survey
 		after.Configuration = step.Next
-		a, b := s.split(after.storing(), after.needed(step.Next))
+		a, b := s.stranded(&after)
 		switch justStarted := min(s.Peers[a].Present, s.Peers[b].Present) < time.Duration(s.TTL); {
 		case a == "":
 		case justStarted || s.unsettled(Step{}) != "":
 			p.steps[0].WaitsFor = cmp.Or(p.steps[0].WaitsFor, fmt.Sprintf("%s and %s to reach each other", a, b))
 		default:
-			p.refuse("%s and %s cannot reach each other, so this change would leave no majority. Allow connections between them in both directions, "+
-				"or run conch remove %[2]s first. Then repeat this command", a, b)
+			p.refuse("%s and %s cannot reach each other, so this change would leave %[1]s without a majority. Allow connections between them in both directions, "+
+				"or run conch remove %[1]s first. Then repeat this command", a, b)
 		}
 	}
 }
 
-// split returns the ends of a broken link if none of some future voters reaches as many of them as are
-// needed. Otherwise the names are empty.
-func (s *Survey) split(voters []algo.PeerName, needed int) (a, b algo.PeerName) {
-	for _, name := range voters {
-		missed := slices.DeleteFunc(slices.Clone(voters), func(other algo.PeerName) bool { return !s.cut(name, other) })
-		if len(voters)-len(missed) >= needed {
-			return "", ""
-		}
-		if a == "" && len(missed) > 0 {
-			a, b = name, missed[0]
+// stranded returns a voter that has no majority after a step, and one that it cannot reach. Such a voter
+// loses its holds, and cannot copy the records. The names are empty if there is none. A voter that has no
+// majority now is left out, provided that another one keeps a majority.
+func (s *Survey) stranded(after *Survey) (voter, unreached algo.PeerName) {
+	quorate := false
+	for _, name := range after.storing() {
+		switch other := s.lacks(name, after); {
+		case other == "":
+			quorate = true
+		case s.lacks(name, s) == "" || !slices.Contains(s.Voters(), name):
+			return name, other
+		default:
+			voter, unreached = name, other
 		}
 	}
-	return a, b
+	if quorate {
+		return "", ""
+	}
+	return voter, unreached
+}
+
+// lacks returns a voter that a member cannot reach, if the present links give that member no majority
+// of the voters that store in a cluster. Otherwise it returns "".
+func (s *Survey) lacks(name algo.PeerName, cluster *Survey) algo.PeerName {
+	missed := slices.DeleteFunc(cluster.storing(), func(voter algo.PeerName) bool { return !s.cut(name, voter) })
+	if len(missed) == 0 || len(cluster.storing())-len(missed) >= cluster.needed(cluster.Configuration) {
+		return ""
+	}
+	return missed[0]
 }
 
 // cut reports whether two members that are up should have a link now, and are known to have none.
