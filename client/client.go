@@ -144,10 +144,11 @@ type sealedEnv = env.Sealed[*env.Client]
 // Client is a connection to a cluster, through one peer at a time. Its methods are safe for
 // concurrent use.
 type Client struct {
-	cfg   Config
-	clock func() algo.Instant
-	peers *directory
-	agent *reserved.Agent
+	cfg    Config
+	clock  func() algo.Instant
+	peers  *directory
+	agent  *reserved.Agent
+	dialed bool // Dial has made the client, so its long waits are not logged.
 
 	guard    *lease.Guard
 	expired  chan struct{} // The guard signals here.
@@ -175,6 +176,7 @@ type Client struct {
 	rounds   int              // So many rounds have failed.
 	failure  error            // It says why the latest one has, unless a peer was found since.
 	lockout  local.Lockout
+	warned   bool   // The log has been told of the present outage.
 	changed  change // It is about the fields above, and the state of sessions.
 
 	accepted  target    // The latest session has connected there.
@@ -196,8 +198,9 @@ func (c *Client) locks() locks { return env.Open(new(conch.Mutex)).Locks(source{
 
 // New returns a client without contacting the peer, which need not be running yet. The
 // client contacts it when a method needs it. The first call of Lock opens a session,
-// and waits for the peer to appear as it waits for the lock. The error says what is
-// wrong with Config.Addr or the credential.
+// and waits for the peer to appear as it waits for the lock. After 45 seconds, it tells
+// slog.Default why, once for each outage. The error says what is wrong with
+// Config.Addr or the credential.
 func New(cfg Config) (*Client, error) {
 	on := env.RealClient()
 	if sealed := env.Open(&cfg.sealedEnv); sealed != nil {
@@ -234,6 +237,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.dialed = true
 	if _, err := c.live(ctx, false); err != nil {
 		_ = c.Close() // It has no session.
 		return nil, fmt.Errorf("client: %w", err)

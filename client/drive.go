@@ -9,6 +9,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client/internal/failover"
+	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/sys/clock"
 )
 
@@ -120,6 +121,9 @@ func (c *Client) live(ctx context.Context, patient bool) (*session, error) {
 	if rounds := c.rounds; !usable() {
 		c.callers++
 		defer func() { c.callers-- }()
+		if !c.dialed {
+			defer time.AfterFunc(reservation.ShortOutage, c.warnOfLongWait).Stop()
+		}
 		c.wanted.announce()
 		c.step(failover.Event{Kind: failover.Want})
 		c.await(ctx, &c.changed, func() bool {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/sys/env"
@@ -36,4 +37,29 @@ func TestWaitAtAForbiddenSocketIsLogged(t *testing.T) {
 			}
 		}
 	})
+}
+
+// This test changes the default logger, so it does not run in parallel.
+func TestLongWaitForAPeerIsLogged(t *testing.T) {
+	defer log.SetOutput(log.Writer())
+	for _, options := range [][]conch.Option{nil, {conch.Once("k"), conch.WithLease(5 * time.Minute)}} {
+		var logged strings.Builder
+		log.SetOutput(&logged)
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			c := must(client.New(env.On(client.Config{Addr: "unix:a"}, env.Client{
+				Clock: func() algo.Instant { return algo.Instant(time.Since(start)) },
+				Dial:  func(context.Context, string, string) (net.Conn, error) { return nil, os.ErrNotExist },
+			})))
+			defer func() { check(c.Close()) }()
+			for i, wait := range []time.Duration{44 * time.Second, 46 * time.Second, 2 * time.Minute} {
+				ctx, cancel := context.WithTimeout(t.Context(), wait)
+				_, err := c.Mutex("x").Lock(ctx, options...)
+				cancel()
+				if synctest.Wait(); strings.Count(logged.String(), "no peer answers at unix:a") != min(i, 1) {
+					t.Errorf("after %s, Lock returns %v, and the log has %q", wait, err, &logged)
+				}
+			}
+		})
+	}
 }

@@ -145,7 +145,7 @@ func (c *Client) adopt(offer *call, s *session) {
 		go s.via.Swap(offer.link).close() // Closing a dead connection can block.
 	}
 	c.accepted, c.refusedAt = offer.link.target, time.Time{}
-	offer.link, c.failure, c.lockout = nil, nil, local.Lockout{}
+	offer.link, c.failure, c.lockout, c.warned = nil, nil, local.Lockout{}, false
 	clear(c.failures)
 	c.announce()
 }
@@ -167,9 +167,24 @@ func (c *Client) unreachable() {
 		c.work.Go(func() { s.tellMachine(failover.Stopping) }) // So its waiters learn of the error, too.
 	}
 	if c.callers > 0 && c.lockout.Confirms(c.failure) {
-		go slog.Warn("conch: still waiting for a peer", "error", c.failure) // The log may block.
+		c.warnOfOutage()
 	}
 	c.rounds++
 	clear(c.failures)
 	c.announce()
+}
+
+// warnOfOutage logs why calls wait for a peer. The caller holds c.mu.
+func (c *Client) warnOfOutage() {
+	c.warned = true
+	go slog.Warn("conch: still waiting for a peer", "error", c.failure) // The log may block.
+}
+
+// warnOfLongWait is called when a call has waited for longer than a short outage lasts.
+func (c *Client) warnOfLongWait() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failure != nil && !c.warned {
+		c.warnOfOutage()
+	}
 }
