@@ -31,7 +31,11 @@ func Status(out io.Writer, s *conch.Status, v *view.View) error {
 		return err
 	}
 	fmt.Fprintln(out)
-	locksInBrief(out, v)
+	if _, terminal := out.(*fitted); terminal {
+		locksInBrief(out, v)
+	} else { // A script may search the list.
+		Locks(out, v)
+	}
 	return nil
 }
 
