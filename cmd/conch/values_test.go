@@ -70,11 +70,11 @@ func TestOwnerSwallowsNoFlag(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{
 		"acquire x --for 1m --owner --try", "acquire x --for 1m --owner -n", "acquire x --for 1m --owner -w10m", "renew x --owner --for=1m",
-		"release x --owner --wait=1s", "lock x --owner --try -- true", "hold x --owner --try",
+		"release x --owner --wait=1s", "lock x --owner --try -- true", "hold x --owner --try", "lock x --owner -E0 -- true", "hold x --owner -w=1m1.5s",
 	} {
 		conchtest.Refuses(t, rootCommand(), line, exit.Misused, "--owner has taken -")
 	}
-	for _, flags := range []string{"--owner=--try", "--owner=--try --try", "--owner -nightly"} {
+	for _, flags := range []string{"--owner=--try", "--owner=--try --try", "--owner -nightly", "--owner -n4XkQ_b2LmP0aZr7Tq1vA", "--owner -w5sZ-81bNq0c"} {
 		if _, stderr := parse(t, []string{"acquire"}, "owner", strings.Fields(flags)...); stderr != "" {
 			t.Errorf("%s: %s", flags, stderr)
 		}

@@ -19,8 +19,9 @@ func MarkStrict(flags *pflag.FlagSet, name string) {
 	_ = flags.SetAnnotation(name, strictAnnotation, nil) // A command need not have the flag.
 }
 
-// shortWithValue matches a short flag with a number or a duration, such as -w10m.
-var shortWithValue = regexp.MustCompile(`^-[A-Za-z]=?\d`)
+// shortWithValue matches a short flag with a number or a duration, such as -w10m. A random name
+// can begin in the same way, so the whole text must match.
+var shortWithValue = regexp.MustCompile(`^-[A-Za-z]=?(\d[\d.]*([dhms]|[mnuµ]s)?)+$`)
 
 // checkSwallowed checks the value that a flag has in args.
 func checkSwallowed(cmd *cobra.Command, f *pflag.Flag, value string, args []string) error {
