@@ -14,6 +14,7 @@ from peers import ROOT, Cluster
 from proxy import Proxy
 
 import conch
+from conch import _habits
 
 BINARY = os.environ.get("CONCH_BINARY")
 DEEP = os.environ.get("CONCH_TESTS") == "deep"
@@ -118,6 +119,11 @@ def background():
     pool = concurrent.futures.ThreadPoolExecutor(32)
     yield pool.submit
     pool.shutdown(wait=False)
+
+
+@pytest.fixture(autouse=True)
+def no_earlier_warnings():
+    _habits._warned.clear()
 
 
 @pytest.fixture(autouse=True)

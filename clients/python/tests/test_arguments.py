@@ -70,6 +70,36 @@ def test_forms_of_a_job(one, name, arguments, as_text):
         one.lock(name, **as_text)
 
 
+def test_a_wrong_type_is_named(cluster, one, name):
+    def check(call, arguments, **given):
+        for argument in arguments.split():
+            for value in (17.5, b"x") if argument in "name once key label zone" else (object(),):
+                with pytest.raises((TypeError, ValueError), match=f"^{argument}[ =]"):
+                    call(**{**given, argument: value})
+
+    check(one.lock, "name wait label slots once every schedule lease owner", name=name)
+    check(one.lock, "take", name=name, slots=3)
+    check(one.lock, "label zone grace attempts hung_after", name=name, schedule="@daily")
+    check(one.pause_job, "name length reason wait", name=name)
+    check(one.jobs, "prefix")
+    check(one.prune, "prefix reason", prefix=name, notes=True)
+    check(lambda **given: one.reservation(**given).release(), "name owner label", name=name)
+    check(conch.Conch, "addr ttl label tls credential", addr=cluster.tcp["a"])
+    for call in one.history, one.leader, one.resume_job:
+        check(call, "name")
+    with one.lock(name) as hold:
+        check(hold.set_note, "note")
+        check(hold.complete, "key")
+        check(hold.downgrade, "slots take")
+
+
+def test_loose_types_that_work(one, name):
+    for arguments in {"label": None}, {"slots": "3", "take": 2.0}, {"shared": 1, "slots": None}:
+        one.lock(name, **arguments).release()
+    with one.lock(name) as hold:
+        assert not hold.done(17)
+
+
 def test_a_zone_without_a_name(one, name):
     with pytest.raises(ValueError, match="has no name"):
         one.lock(name, every="day", zone=datetime.timezone(timedelta(hours=1)))

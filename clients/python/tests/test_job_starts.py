@@ -8,7 +8,7 @@ import sys
 
 import pytest
 from kinds import each_kind
-from peers import ROOT, SOURCE
+from peers import ROOT, SOURCE, until
 
 import conch
 from conch import _jobs
@@ -140,3 +140,39 @@ def test_a_task_is_warned_of_its_own_block(cluster, name, caplog):
             cluster.await_waiters(name, 0)
 
     asyncio.run(main())
+
+
+@each_kind
+def test_a_hung_run_can_still_succeed(cluster, one, name):
+    def state():
+        return one.jobs(name).jobs[0].state
+
+    async def main():
+        async with conch.AsyncConch(cluster.addr["a"]) as client:
+            async with client.lock(name, once="b", hung_after=0.001):
+                until(lambda: state() == "hung")
+
+    asyncio.run(main())
+    with one.lock(name, once="a", hung_after="1ms"):
+        until(lambda: state() == "hung")
+    assert state() == "ok"
+    for key in "ab":
+        with pytest.raises(conch.Done):
+            one.lock(name, once=key)
+    with one.lock(name, once="c", hung_after="1h"):
+        assert state() == "running"
+
+
+def test_bad_hung_after(one, name):
+    for once, limit in (None, 1), ("k", 0), ("k", 1e-9), ("k", True), ("k", "367d"):
+        with pytest.raises(ValueError, match="hung_after"):
+            one.lock(name, once=once, hung_after=limit)
+    with one.lock(name) as hold, pytest.raises(conch.ConchError, match="hung_after: "):
+        hold.ask("Begin", 30, run={"key": "k"}, hungAfter="-1s")
+
+
+def test_an_older_peer_ignores_hung_after(proxy, connect, name):
+    refusal = 400, {"code": "invalid_argument", "message": 'unknown field "hungAfter"'}
+    proxy.rules["Begin"] = lambda call: refusal if "hungAfter" in call.fields else call.forward()
+    with connect(proxy.addr).lock(name, once="k", attempts=1, hung_after="1h") as hold:
+        assert hold.key == "k"

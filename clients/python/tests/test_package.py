@@ -12,6 +12,7 @@ from textwrap import dedent
 import pytest
 from peers import ROOT, output
 
+from conch import _habits
 from conch.testing import local_peer
 
 PACKAGE = ROOT / "clients/python"
@@ -53,7 +54,7 @@ def test_examples_python_offers_the_same_source(cluster, name):
     assert Path(file.strip()) == PACKAGE / "src/conch/__init__.py"
 
 
-def test_the_examples_of_the_page(binary, cleanup):
+def test_the_examples_of_the_page(binary, cleanup, caplog):
     pages = (ROOT / "docs/python.md").read_text() + (PACKAGE / "README.md").read_text()
     examples = map(dedent, re.findall(r"^ *```python\n(.*?)^ *```", pages, re.M | re.S))
     cleanup.enter_context(local_peer(binary))
@@ -73,3 +74,4 @@ def test_the_examples_of_the_page(binary, cleanup):
             asyncio.run(coroutine)
     program["peers"].close()
     assert set(called) == {"save", "send", "read", "serve", "fetch"}
+    assert not _habits._warned, caplog.text

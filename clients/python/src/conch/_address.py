@@ -13,9 +13,10 @@ import stat
 import sys
 import tempfile
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
+from ._arguments import wrong_type
 from ._errors import ConchError
 from ._green import original
 
@@ -248,8 +249,12 @@ def read_text(path: Path) -> str:
 
 def split(addr: str | Sequence[str]) -> list[str]:
     """Return the distinct addresses in a sequence or a comma-separated list, and check them."""
+    if not isinstance(addr, Iterable):
+        raise wrong_type("addr", addr, "a str or a list of str")
     addrs = _split_list(addr) if isinstance(addr, str) else list(addr)
     for one in addrs:
+        if not isinstance(one, str):
+            raise wrong_type("each address in addr", one, "a str")
         if one == UNIX or not one.startswith(UNIX):
             host_and_port(one)
     return list(dict.fromkeys(addrs))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import json
 import math
 import re
 import sys
@@ -10,6 +11,7 @@ import warnings
 from typing import Union
 
 from ._clock import now
+from ._errors import ConchError
 
 Duration = Union[float, datetime.timedelta, str]
 
@@ -65,14 +67,59 @@ def end_of_wait(wait: Duration | None) -> float:
     return math.inf if wait is None else now() + wait_time(wait)
 
 
-def key(value: str | datetime.date) -> str:
+def wrong_type(name: str, value: object, wanted: str) -> TypeError:
+    """Return the error for an argument. It does not quote the value, which may be a secret."""
+    return TypeError(f"{name} must be {wanted}, not {type(value).__name__}")
+
+
+class WrongType(ConchError, TypeError):
+    """An argument that the peer would refuse. Programs may catch it as that refusal."""
+
+    code = "invalid_argument"
+
+
+def _refused(name: str, value: object, wanted: str) -> WrongType:
+    return WrongType(str(wrong_type(name, value, wanted)))
+
+
+def text(name: str, value: str) -> str:
+    """Return an optional argument that must be a str. None and the like count as omitted."""
+    if value and not isinstance(value, str):
+        raise _refused(name, value, "a str")
+    return value
+
+
+def lock_name(name: str) -> str:
+    """Return the name of a lock. The peer checks its spelling."""
+    if not isinstance(name, str):
+        raise _refused("name", name, "a str")
+    return name
+
+
+def share(slots: int, take: int) -> dict[str, int]:
+    """Return the message for a share of a lock. The peer also reads 3.0 and "3" as numbers."""
+    for name, value in ("slots", slots), ("take", take):
+        if value is not None and not re.fullmatch(r"-?[0-9]+(\.0+)?", _as_json(value)):
+            raise _refused(name, value, "an int")
+    return {"take": take, "of": slots}
+
+
+def _as_json(value: object) -> str:
+    return json.dumps(value, default=repr).strip('"')
+
+
+def key(value: str | datetime.date, name: str = "key") -> str:
     """Return the key of a run. That of a date is the same as from `date +%F`."""
-    return value.isoformat() if isinstance(value, datetime.date) else value
+    if not isinstance(value, (str, datetime.date)):
+        raise _refused(name, value, "a str or a date")
+    return value if isinstance(value, str) else value.isoformat()
 
 
 def zone_name(zone: str | datetime.tzinfo | None) -> str | None:
     """Return the name that a time zone has in the IANA database."""
     if not isinstance(zone, datetime.tzinfo):
+        if zone and not isinstance(zone, str):
+            raise _refused("zone", zone, "a str or a ZoneInfo")
         return zone
     if zone == datetime.timezone.utc:
         return "UTC"

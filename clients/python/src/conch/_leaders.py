@@ -10,6 +10,7 @@ import os
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
+from ._arguments import text
 from ._calls import ask
 from ._client import OPEN_TIME, Client
 from ._clock import backoff, now, parse_time
@@ -69,7 +70,7 @@ def _is_unknown(answer: Message) -> bool:
 
 def _check(client: Client, lock: str) -> None:
     client.check_open()
-    if not lock:  # To the peer, no name means all locks.
+    if not text("name", lock):  # To the peer, no name means all locks.
         raise ValueError("a lock needs a name")
 
 
@@ -116,6 +117,7 @@ async def watch(client: Client, lock: str, tell: Callable[[Leader | None], None]
     while True:
         _check(client, lock)
         try:
+            await client.await_peer(math.inf)
             await _watch_at(client, await client.session(), lock, receive)
         except Interrupted:
             pauses = backoff(1.0)

@@ -35,6 +35,7 @@ class _Thread:
         self.tasks: set[asyncio.Future[Any]] = set()  # The loop itself keeps only weak references.
         self.urgent: set[asyncio.Future[Any]] = set()
         self.sockets: weakref.WeakSet[socket.socket] = weakref.WeakSet()
+        self.successors: dict[int, _Thread] = {}  # by the ID of the forked process
 
     def start(self) -> asyncio.AbstractEventLoop:
         with self.starting:
@@ -56,7 +57,8 @@ def _own() -> _Thread:
     """Return the thread of this process. Servers written in C fork without telling Python."""
     latest = _threads[-1]
     if latest.pid != os.getpid():
-        _threads.append(_Thread())
+        # Threads that notice the fork together must agree on one successor.
+        _threads.append(latest.successors.setdefault(os.getpid(), _Thread()))
         # A child must neither use its parent's connections nor keep them open.
         for sock in list(latest.sockets):
             sock.close()

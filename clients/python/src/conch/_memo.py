@@ -9,6 +9,7 @@ import contextlib
 from collections.abc import Callable, Coroutine
 from typing import Any
 
+from ._arguments import wrong_type
 from ._clock import backoff, format_duration, now
 from ._errors import ConchError, NoConnection, NoConnectionInTime, NoPeer, NotAcquired, is_temporary
 from ._grant import Grant, Leg
@@ -41,7 +42,10 @@ class BaseMemo(abc.ABC):
 
     async def set_note(self, note: bytes, wait: float) -> None:
         """Replace the note of the lock."""
-        text = base64.b64encode(note).decode()
+        try:
+            text = base64.b64encode(note).decode()
+        except TypeError:
+            raise wrong_type("note", note, "bytes") from None
         await self.change("SetNote", wait, lambda: {"note": text})
 
 

@@ -41,7 +41,7 @@ def new_name(*, lease: bool = False) -> str:
 def checked_name(owner: str) -> str:
     """Return the normalized name of an owner. Errors do not quote it, because it may be secret."""
     if not isinstance(owner, str):
-        raise TypeError(f"owner must be a str, not {type(owner).__name__}")
+        raise _arguments.wrong_type("owner", owner, "a str")
     if not (name := _nested.normal(owner)):
         raise ValueError("owner is empty: give a name, such as a build number or a host name")
     unprintable = any(unicodedata.category(c) in ("Cc", "Cs") for c in owner.strip())

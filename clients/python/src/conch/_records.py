@@ -122,6 +122,7 @@ class Pruned:
 
 async def list_jobs(client: Client, prefix: str) -> Jobs:
     """Return the jobs whose names begin with the prefix."""
+    _arguments.text("prefix", prefix)
     jobs: list[Job] = []
     after, incomplete = "", ""
     while True:
@@ -134,6 +135,7 @@ async def list_jobs(client: Client, prefix: str) -> Jobs:
 
 async def history(client: Client, name: str) -> History:
     """Return the runs of a job."""
+    _arguments.text("name", name)
     answer = await _ask_recent(client, "ListJobs", WAIT, {"prefix": name, "history": True})
     found = answer.get("history", {})
     return History(
@@ -218,6 +220,7 @@ def pruning(
     """Check the arguments of prune, and return its work."""
     if sum(map(bool, (notes, jobs, released))) != 1 or jobs == (older_than is None):
         raise ValueError("give notes=True, released=True, or jobs=True and older_than")
+    _arguments.text("prefix", prefix)
     fields: Message = {"prefix": prefix, "notes": notes, "jobs": jobs, "dryRun": dry_run}
     fields["author"] = _author(client, reason)
     if released:  # Older peers refuse the field.
@@ -236,10 +239,14 @@ def pruning(
 
 
 def _author(client: Client, reason: str) -> Message:
-    return {"by": label_or_default(client.settings.label), "reason": reason}
+    return {
+        "by": label_or_default(client.settings.label),
+        "reason": _arguments.text("reason", reason),
+    }
 
 
 def _fields(client: Client, name: str, reason: str, token: int) -> Message:
+    _arguments.lock_name(name)
     return {"lock": name, "author": _author(client, reason), "token": str(token)}
 
 

@@ -6,7 +6,7 @@ import functools
 from collections.abc import Awaitable, Callable
 
 from . import _loop
-from ._arguments import Duration, end_of_wait
+from ._arguments import Duration, end_of_wait, lock_name, text
 from ._base import BaseConch, request_for
 from ._jobs import WAIT
 from ._nested import Request
@@ -23,11 +23,13 @@ class _BaseReservation:
         return f"<{type(self).__name__} of {self.lock!r}>"  # The owner may be a secret.
 
     def _as_owner(self) -> Owner:
-        return Owner(self._conch._client, self.lock, self.owner, self._label)
+        lock, label = lock_name(self.lock), text("label", self._label)
+        return Owner(self._conch._client, lock, self.owner, label)
 
     def _acquiring(self, length: Duration, wait: Duration | None) -> Callable[[], Awaitable[None]]:
         seconds, end = checked_length("length", length), end_of_wait(wait)
-        nested = Request(self._conch, request_for(self.lock, self._label), end, False)
+        want = request_for(self.lock, self._label)
+        nested = Request(self._conch, want, end, is_job=False, blocks=self._conch._blocks)
         return functools.partial(self._as_owner().acquire, seconds, end, nested)
 
     def _renewing(self, length: Duration, wait: Duration | None) -> Callable[[], Awaitable[None]]:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from ._address import read_text
+from ._arguments import wrong_type
 from ._errors import ConchError
 from ._names import Names
 
@@ -53,6 +54,8 @@ class Credentials:
         self._contents: list[bytes] = []
         self._names = Names()
         if not isinstance(tls, TLS):  # gevent and eventlet replace the class ssl.SSLContext.
+            if not hasattr(tls, "verify_mode"):
+                raise wrong_type("tls", tls, "a conch.TLS or an SSLContext")
             if tls.verify_mode != ssl.CERT_REQUIRED:
                 raise ValueError("the SSLContext trusts anybody: set verify_mode to CERT_REQUIRED")
             self._context = tls

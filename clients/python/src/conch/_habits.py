@@ -1,0 +1,38 @@
+"""Warnings about habits from other locks. None is an error, because each has harmless uses."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+
+from . import _log
+
+SHARED_HOLD = (
+    "two with blocks use one hold. They do not exclude each other, and the first to end frees the"
+    " lock. Call lock() in each with statement"
+)
+RELEASED_RUN = (
+    "release() counts the run as failed, so the job may run again. To record a success, let a with"
+    " block end the run, or call hold.complete() first"
+)
+_LATE_WORK = (
+    "the function of lead has returned a coroutine or a generator, which runs without the lock."
+    " Do the work before the function returns; for an async function, use AsyncConch.lead"
+)
+
+_MAX_LOCKS = 10  # A loop may use a new name in each round.
+_warned: dict[str, dict[str, object]] = {}  # for each habit, the locks that have had its warning
+
+
+def warn(lock: str, habit: str, log: Callable[[str], object] = _log.warn) -> None:
+    """Warn of a habit once for each of the first few locks on which this process shows it."""
+    locks, this_call = _warned.setdefault(habit, {}), object()
+    if len(locks) < _MAX_LOCKS and locks.setdefault(lock, this_call) is this_call:
+        log(f"lock {lock!r}: {habit}")
+
+
+def check_lead(lock: str, work: object, result: object) -> None:
+    """Warn if the function of lead has returned before its work has begun."""
+    yields = inspect.isgeneratorfunction(work) or inspect.isasyncgenfunction(work)
+    if yields or inspect.iscoroutine(result):
+        warn(lock, _LATE_WORK)

@@ -1,0 +1,245 @@
+"""Habits from other locks: the harmful ones get a warning, and the others keep working."""
+
+import asyncio
+import contextlib
+import gc
+import sys
+import weakref
+
+import pytest
+from kinds import each_kind
+from peers import SOON, SOURCE, until
+
+import conch
+from conch import _nested, _outage
+
+
+@pytest.fixture
+def impatient(monkeypatch):
+    monkeypatch.setattr(_nested, "_OWN_WAIT", 0)
+
+
+@pytest.fixture
+def in_task(cluster):
+    async def main(work):
+        async with conch.AsyncConch(cluster.addr["a"]) as client:
+            return await work(client)
+
+    return lambda work: asyncio.run(main(work))
+
+
+@each_kind
+def test_blocks_share_a_hold(one, name, in_task, caplog):
+    async def work(client):
+        async with client.lock(name + "/async") as hold, hold:
+            pass
+
+    for _ in range(2):
+        with one.lock(name) as hold, hold:
+            in_task(work)
+    assert caplog.text.count("Call lock() in each with") == 2
+
+
+def test_many_names_do_not_flood_the_log(one, name, caplog):
+    for i in range(15):
+        one.lock(f"{name}/{i}", once="k").release()
+    assert len(caplog.messages) == 10
+
+
+@each_kind
+def test_a_job_ends_with_release(one, name, in_task, caplog):
+    async def work(client):
+        await (await client.lock(name + "/async", once="k")).release()
+
+    one.lock(name).release()
+    with one.lock(name, once="completed") as hold:
+        hold.complete()
+        hold.release()
+    hold = one.lock(name, once="k")
+    with pytest.raises(OSError):
+        try:
+            raise OSError
+        finally:
+            hold.release()
+    hold.release()
+    assert not caplog.messages
+    for _ in range(2):
+        one.lock(name, once="k").release()
+        in_task(work)
+    assert caplog.text.count("call hold.complete() first") == 2
+
+
+def test_lead_gets_work_that_begins_later(one, name, in_task, caplog):
+    async def coroutine(hold):
+        pass
+
+    async def forgets_await(hold):
+        return coroutine(hold)
+
+    def generator(hold):
+        yield
+
+    in_task(lambda client: client.lead(name, coroutine))
+    assert list(one.lead(name, lambda hold: (n for n in [1]))) == [1]
+    assert not caplog.messages
+    one.lead(name + "1", lambda hold: coroutine(hold)).close()
+    one.lead(name + "2", generator)
+    in_task(lambda client: client.lead(name + "3", forgets_await)).close()
+    assert caplog.text.count("runs without the lock") == 3
+
+
+@pytest.fixture
+def release_when_warned(impatient, background, caplog):
+    def release(hold):
+        try:
+            until(lambda: "has entered itself" in caplog.text)
+        finally:
+            if releasing := hold.release():
+                asyncio.run(releasing)
+
+    return lambda hold: background(release, hold)
+
+
+@contextlib.contextmanager
+def wrapped(client, name, **options):
+    with client.lock(name, **options) as hold:
+        yield hold
+
+
+@each_kind
+def test_a_thread_waits_for_its_wrapped_block(one, name, release_when_warned):
+    with wrapped(one, name) as hold:
+        warned = release_when_warned(hold)
+        with wrapped(one, name):
+            warned.result()
+
+
+def test_a_reader_waits_to_write_with_another_client(one, connect, name, release_when_warned):
+    with one.lock(name, shared=True) as hold:
+        warned = release_when_warned(hold)
+        with connect(one.addr).lock(name):
+            warned.result()
+
+
+@each_kind
+def test_a_frozen_event_loop(one, name, release_when_warned):
+    async def second():
+        one.lock(name).release()
+
+    async def main():
+        other_task = asyncio.create_task(second())
+        with one.lock(name) as hold:
+            warned = release_when_warned(hold)
+            await other_task
+        warned.result()
+
+    asyncio.run(main())
+
+
+@each_kind
+def test_a_task_waits_for_its_wrapped_block(name, in_task, release_when_warned):
+    async def work(client):
+        async with contextlib.AsyncExitStack() as stack:
+            warned = release_when_warned(await stack.enter_async_context(client.lock(name)))
+            async with client.lock(name):
+                warned.result()
+
+    in_task(work)
+
+
+def test_waits_for_others_get_no_warning(one, name, in_task, impatient, background, caplog):
+    async def work(client):
+        async with client.lock(name):
+            thread = background(lambda: one.lock(name).release())
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(asyncio.create_task(client.lock(name)), 0.5)
+            with pytest.raises(conch.NotAcquired):
+                one.lock(name, wait=0.5)
+        thread.result()
+
+    in_task(work)
+    assert not caplog.messages
+
+
+class WithStack:
+    def __init__(self, client, name):
+        stack = contextlib.ExitStack()
+        stack.enter_context(client.lock(name))
+        weakref.finalize(self, stack.close)
+
+
+class WithEnter:
+    def __init__(self, client, name):
+        weakref.finalize(self, client.lock(name).__enter__().release)
+
+
+class WithGenerator:
+    def __init__(self, client, name):
+        self.holding = self.hold(client, name)
+        next(self.holding)
+
+    def hold(self, client, name):
+        with client.lock(name):
+            yield
+
+
+@each_kind
+@pytest.mark.parametrize("holder", [WithStack, WithEnter, WithGenerator])
+def test_a_finalizer_releases(one, other, name, holder):
+    holder(one, name)
+    gc.collect()
+    other.lock(name, wait=SOON).release()
+
+
+ELECTION = """
+import conch, logging, os, sys, threading
+def end(how):
+    print(how, flush=True)
+    os._exit(0)
+def stand():
+    try:
+        conch.Conch(sys.argv[1]).lead(sys.argv[2], print)
+    except conch.ConchError:
+        end("fails")
+logging.getLogger("conch").addFilter(lambda record: end(record.getMessage()))
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs the ancestors of a process")
+@pytest.mark.parametrize(
+    ("start", "flags", "result"),
+    [
+        ("threading.Thread(target=stand).start()", [], "keeps waiting"),
+        ("threading.Thread(target=stand).start()", ["--once=k"], "fails"),
+        ("stand()", [], "fails"),
+    ],
+)
+def test_an_election_inside_conch_lock(cluster, name, start, flags, result):
+    program = "env", f"PYTHONPATH={SOURCE}", sys.executable, "-c", ELECTION + start
+    ran = cluster.run("lock", name, *flags, "--", *program, cluster.addr["a"], name)
+    assert result in ran.stdout
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda client: client.lock("x"),
+        lambda client: client.lock("x", lease="5m"),
+        lambda client: next(client.watch_leader("x")),
+    ],
+)
+def test_a_wait_for_a_missing_peer(connect, tmp_path, call, background, monkeypatch, caplog):
+    monkeypatch.chdir(tmp_path)
+    client = connect("unix:missing.sock", lazy=True)
+    with pytest.raises(conch.NoPeer):
+        client.lock("x", wait=0.1)
+    assert not caplog.messages
+    monkeypatch.setattr(_outage, "SHORT_OUTAGE", 0)
+    waiter = background(call, client)
+    until(lambda: caplog.messages)
+    with pytest.raises(conch.NoPeer):
+        client.lock("x", wait=0.1)
+    client.close()
+    assert isinstance(waiter.exception(), conch.Closed)
+    (warning,) = caplog.messages
+    assert "no peer answers at unix:missing.sock" in warning
