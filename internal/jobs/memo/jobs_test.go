@@ -177,7 +177,7 @@ func TestRoom(t *testing.T) {
 	key := func(i int) string { return fmt.Sprintf("%0128x", sha256.Sum256(fmt.Append(nil, i))) }
 	begin := func(key string) int {
 		l.token++
-		_, err := l.BeginStart(memo.Start{Run: memo.Run{Key: key, By: long, Program: long, At: l.now}}, l.token)
+		_, err := l.BeginStart(memo.Start{Run: memo.Run{Key: key, By: long, Program: long, At: l.now}, HungAfter: period.Longest - 1}, l.token)
 		l.must(err)
 		return l.size()
 	}

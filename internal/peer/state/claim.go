@@ -79,9 +79,11 @@ func (f *file) adoptBlankClaim() error {
 	if err := os.Remove(f.claimPath()); err != nil {
 		return err
 	}
-	err := MarkCrashed(filepath.Dir(f.path))
+	if err := writeClaim(f.claimPath(), os.O_EXCL); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
 	time.Sleep(patience) // Of two machines that adopt the claim at once, the later one wins.
-	return err
+	return nil
 }
 
 // claim takes the file's directory for this machine, until the file is closed. A claim that is still
@@ -121,12 +123,20 @@ func (f *file) claim() error {
 }
 
 // MarkCrashed makes the next peer that claims a directory start as after a crash.
-func MarkCrashed(dir string) error {
+func MarkCrashed(dir string) error { return writeClaim(filepath.Join(dir, ClaimFile), os.O_TRUNC) }
+
+// writeClaim creates a claim of this machine. The mode says what happens if a claim exists.
+func writeClaim(path string, mode int) error {
 	text, err := json.Marshal(thisMachine())
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, ClaimFile), append(text, '\n'), 0o600)
+	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|mode, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = out.Write(append(text, '\n'))
+	return errors.Join(err, out.Close())
 }
 
 // forgetStop deletes the record of a stop in good order.
