@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
@@ -19,6 +20,7 @@ func TestHungAfter(t *testing.T) {
 		remote := c.Client("a")
 		expect := func(name string, want view.JobState) {
 			t.Helper()
+			synctest.Wait()
 			if list, err := remote.Jobs(t.Context(), name); err != nil || list.Jobs[0].State != want {
 				t.Errorf("%s is not %s: %+v, %v", name, want, list.Jobs, err)
 			}
