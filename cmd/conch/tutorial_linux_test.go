@@ -33,7 +33,7 @@ func (p tutorial) inZone(command string) string {
 // block returns the commands that are marked with a name, as a user without the package runs them.
 func (p tutorial) block(name string) string {
 	p.t.Helper()
-	found := regexp.MustCompile("(?s)<!-- machine: " + name + " -->\n```\n(.*?)\n```").FindStringSubmatch(p.text)
+	found := regexp.MustCompile("(?s)<!-- (?:machine|local): " + name + " -->\n```\n(.*?)\n```").FindStringSubmatch(p.text)
 	if found == nil {
 		p.t.Fatalf("the tutorial has no block %s", name)
 	}
@@ -59,6 +59,20 @@ func (p tutorial) shows(name, printed string) {
 	}
 }
 
+// followFirstPart follows the part for one machine, which must leave the machine ready for the rest.
+func (p tutorial) followFirstPart(m *machine) {
+	p.t.Helper()
+	peer := m.peer(strings.TrimPrefix(p.block("cluster"), "conch "))
+	m.says(0, p.block("compete")+"\nwait", "begin\nend\nbegin\nend\n")
+	for _, want := range []string{"hello\n", ""} {
+		if said := m.run(0, p.block("once")); said != want {
+			p.t.Errorf("the job printed %q, want %q", said, want)
+		}
+	}
+	m.run(0, p.block("leave")+" --yes")
+	peer.Exits(0)
+}
+
 // The tutorial works without the package, and prints what it says. TestMachine in packaging/release
 // follows it with the package.
 func TestTutorial(t *testing.T) {
@@ -70,6 +84,7 @@ func TestTutorial(t *testing.T) {
 	}
 	page, n := tutorial{t, string(text), afternoonZone()}, newNetwork(t, 3)
 	web1, web2, web3 := n.web(1), n.web(2), n.web(3)
+	page.followFirstPart(web1)
 
 	first := web1.start("exec script -qefc 'exec " + page.block("init") + "' /dev/null")
 	first.Await(" listens on ")
