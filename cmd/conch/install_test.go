@@ -78,7 +78,11 @@ func TestInstall(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(mine, "go", "mod", "init", "example.org/mine")
-	run(mine, "go", "get", modulePath+"@latest")
+	if page, err = os.ReadFile("../../docs/go.md"); err != nil {
+		t.Fatal(err)
+	}
+	run(mine, strings.Fields(regexp.MustCompile(`(?m)^go get .*`).FindString(string(page)))...)
+	run(mine, "go", "list", "-deps", modulePath+"/conchtest", modulePath+"/serve") // That page imports these, too.
 	if out := run(mine, "go", "run", "."); !strings.Contains(out, "nobody else is inside") {
 		t.Errorf("the README's program says\n%s", out)
 	}

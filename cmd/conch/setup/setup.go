@@ -57,7 +57,7 @@ func (s *setup) addFlags(cmd *cobra.Command, usages map[string]string) {
 	usages["serve"] = "address to listen on for clients on other machines, HOST:PORT (default: port 7420)"
 	usages["socket"] = "Unix socket for clients on this machine (default: conch.sock in the state directory)"
 	usages["admin"] = "serve /metrics, /healthz, /readyz and the page /ui/ at this address, HOST:PORT (default: off)"
-	usages["log-level"] = "what to log: info (every event), warn, error, or off"
+	usages["log-level"] = "what to log: info (events, but no renewals), warn, error, or off"
 	for _, flag := range settings.SetupFlags(s.founds) {
 		flag.Usage = cmp.Or(usages[flag.Name], flag.Usage)
 		cmd.Flags().AddFlag(flag)

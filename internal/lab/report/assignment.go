@@ -83,7 +83,8 @@ func (a *assignment) system() {
 		"    --dir study/a --peers-file study/peers.txt 2>a.log",
 	}})
 	a.paragraph("Type ", mono("lock report"), " in two of the terminals. One peer enters, and the other waits until you type ",
-		mono("unlock report"), " at the first. ", mono("a.log"), " has every message with its reason. ", mono("go test ./..."), " runs the tests.")
+		mono("unlock report"), " at the first. ", mono("a.log"), " has the messages that lead to an entry, but no upkeep, ",
+		"such as renewals. ", mono("go test ./..."), " runs the tests.")
 }
 
 // criticalSection says what the peers do while they are inside.

@@ -30,7 +30,7 @@ func (a *assignment) requirements() {
 	row("Technical 5: a run with at least three nodes", say("Each node is a process of its own."),
 		say(to("runs", "Section 4"), ". ", a.ofShown(func(r *run) document.Text { return say(wording.Count(len(r.peers), "peer")) })))
 	row("Technical 6: messages that lead to an entry, and a discussion",
-		say("Sender and receiver log each message with its Lamport time. The sender adds the reason."),
+		say("Sender and receiver log each such message with its Lamport time. The sender adds the reason."),
 		say(to("contention", "Section 5"), " and ", to("crash", "section 6"), ". The logs are in ", to(a.runs[0].id("logs"), "the appendix"), "."))
 	a.part("requirements", "2. The requirements")
 	a.paragraph("The evidence cites the logs in the appendix: ", mono("a:17"), " is line 17 in the log of peer a.")
