@@ -19,7 +19,7 @@ var rewrite = flag.Bool("rewrite", false, "take the pictures of the manual anew"
 // keepsPictures reports whether go test was given -artifacts.
 func keepsPictures() bool { return flag.Lookup("test.artifacts").Value.String() == "true" }
 
-// TestDocs takes the picture in docs/study.md.
+// TestDocs takes the picture of the playground in README.md.
 func TestDocs(t *testing.T) {
 	if !*rewrite {
 		t.Skip("run it with -rewrite")
