@@ -120,7 +120,9 @@ func TestChaptersService(t *testing.T) {
 	socket := filepath.Join(dir, "conch.sock")
 	conchtest.Start(t, "unix:"+socket, "init", "--local", "--dir", dir)
 	conchtest.Wait(t, "the peer", func() bool { return conchtest.Start(t, "unix:"+socket, "status").Wait() == exit.OK })
-	keepConsoles(t, "../../docs/service.md", 2, newShell(t, "SOCKET="+socket))
+	shell := newShell(t, "SOCKET="+socket)
+	keepConsoles(t, "../../docs/service.md", 1, shell)
+	keepConsoles(t, "../../docs/internals/protocol.md", 1, shell)
 	for page, least := range map[string]int{"testdata/session.md": 3, "testdata/service.md": 7} {
 		_, addr := conchtest.Alone(t)
 		keepConsoles(t, page, least, newShell(t, "SOCKET="+strings.TrimPrefix(addr, "unix:")))
