@@ -40,7 +40,7 @@ func comes(t *testing.T, name, keyring string, peer conch.Status) *newcomer {
 	return n
 }
 
-// The key of the gossip is replaced in three steps while peers run, as docs/without-init.md says.
+// The key of the gossip is replaced in three steps while peers run, as the command's help says.
 // After each step every peer reads what is sent by the keys of the next one. In the end the old
 // key is of no use.
 func TestKeyringRotation(t *testing.T) {
