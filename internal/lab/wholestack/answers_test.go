@@ -122,8 +122,15 @@ func (o *operator) tryHandOver(string) {
 		}
 		o.keepsWorking("hand-over", func() bool {
 			version = o.latest().Version
+			before := o.voters()
 			o.logf("* stop %s", voter)
 			o.cluster.Stop(voter)
+			// A shutdown cannot be refused. Without a spare, the hand-over can only take the votes of
+			// absent voters. That bridges no broken link, but must make the link's repair enough.
+			isNew := func(name string) bool { return !slices.Contains(before, name) }
+			if o.latest().Version > version && !slices.ContainsFunc(o.voters(), isNew) {
+				o.cluster.Heal()
+			}
 			return o.latest().Version > version
 		})
 		if o.latest().Version > version {

@@ -26,7 +26,7 @@ const (
 )
 
 func TestFrailStack(t *testing.T) {
-	playSeeds(t, seeds(longtest.Rounds(1, 48, 400), 331, 379), withBadDisks, []string{
+	playSeeds(t, seeds(longtest.Rounds(1, 48, 400), 198, 331, 379), withBadDisks, []string{
 		"read-only disk", "full disk", "hung disk", "dead peer", "broken link", "disk repaired alone",
 		"yes: survives", "yes: can stop", "no: can stop", "yes: change", "no: change", "advised repair",
 	})

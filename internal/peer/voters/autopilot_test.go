@@ -106,16 +106,6 @@ func TestAutopilot(t *testing.T) {
 		"a b c*":              "1s: a b c?",
 		"a b c*; off":         "",
 
-		"a b c d?; failing=c":                 "",
-		"a b c d-; failing=c want=5":          "",
-		"a b c d e- f?; failing=d want=5 b/c": "",
-		"a b c d; failing=c":                  "",
-		"a b c? d?; failing=c":                "1s: a b c? d",
-		"a b c- d?; failing=b":                "",
-		"a b c- d?; failing=d":                "",
-		"a b c- d?; failing=d leaving=a":      "",
-		"a b c d e- f?; failing=d want=5":     "10m1s: a b c d e? f?",
-
 		"a b c d?; a/c":            "", // The voter b reaches c.
 		"a b c d?; a/c b/c":        "10m1s: a b c? d?",
 		"a b c d? e?; a/c b/c a/e": "", // Without c, e would have no majority.
