@@ -35,6 +35,10 @@
 // lets the voters change. Plain locks and jobs that worked before must then work on some machine, and on
 // each one with a good disk and good links. After a refusal, the advice must lead to a healthy cluster.
 //
+// TestMissedRunsAreMadeUp starts a job with a long lease four times in each period, while all machines
+// crash, outages outlast the lease and runs fail. A start that meets no fault must leave its period done, and
+// a stored success is never repeated. TestSingleStartsLoseRuns has the same faults and one start.
+//
 // The seed decides the cluster, the programs and the faults. It does not decide the order in which
 // goroutines run, so repeating a failure may take several runs of its seed:
 //

@@ -46,7 +46,8 @@ func (r *run) schedulers() (list []*program) {
 }
 
 // startOnTime waits for the next scheduled time by a clock that is ahead, and starts the job at about
-// that time. The judge knows the run by that time, whichever key Conch gives it.
+// that time, and up to twice more in the same period.
+// The judge knows the run by that time, whichever key Conch gives it.
 func (p *program) startOnTime(ctx context.Context, s schedule, ahead time.Duration) {
 	clock := func() time.Time { return time.Now().Add(ahead) }
 	due := clock().Truncate(s.every).Add(s.every)
@@ -60,5 +61,10 @@ func (p *program) startOnTime(ctx context.Context, s schedule, ahead time.Durati
 	if ahead != 0 {
 		p.count("start by a wrong clock")
 	}
-	p.runOnce(ctx, register{s.lock, due.UTC().Format(time.DateTime)}, s.option, conch.WithStart(clock()))
+	for range 1 + p.rng.IntN(3) {
+		p.runOnce(ctx, register{s.lock, due.UTC().Format(time.DateTime)}, s.option, conch.WithStart(clock()))
+		if !pause(ctx, upTo(p.rng, s.every/4)) || clock().Sub(due) >= s.every-s.early {
+			return
+		}
+	}
 }
