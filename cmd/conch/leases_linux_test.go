@@ -89,6 +89,20 @@ func TestRecipeOfStepsThatSurvive(t *testing.T) {
 	m.run(exit.Lost, line)
 }
 
+// lastResort runs a forced unlock of a silent owner's lock, and looks again as advised until Conch offers
+// --now. It returns that command.
+func (m *machine) lastResort(unlock string) string {
+	m.t.Helper()
+	said := m.run(0, unlock)
+	if _, look, waits := strings.Cut(said, "look again: "); waits {
+		look = strings.TrimSpace(look) + " | grep -e --now"
+		m.await(look)
+		said = m.run(0, look)
+	}
+	_, command, _ := strings.Cut(said, "has stopped: ")
+	return command
+}
+
 func TestReservationsInALocalCluster(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
@@ -104,7 +118,7 @@ func TestReservationsInALocalCluster(t *testing.T) {
 	m.run(0, `conch lock x --owner $(cat owner) -c 'conch renew x --for 2h --owner $(cat owner) && conch why x --json >seen'`)
 	m.run(exit.False, "grep -r -F -f owner seen .conch")
 	m.says(exit.Lost, "conch lock x --owner other -- true", "no reservation")
-	_, advice, _ := strings.Cut(m.run(0, "conch unlock --force x --reason 'it is gone'"), "has stopped: ")
+	advice := m.lastResort("conch unlock --force x --reason 'it is gone'")
 	m.says(exit.Lost, "conch renew x --for 1h --owner $(cat owner)", "it is gone")
 	m.says(0, advice+"conch lock x --try -- true", "The lock is free.")
 
@@ -112,8 +126,7 @@ func TestReservationsInALocalCluster(t *testing.T) {
 	_, advice, _ = strings.Cut(m.run(0, "conch jobs pause --no-wait -- -x 2>/dev/null"), "To resume it: ")
 	m.says(0, advice, "no longer paused")
 	m.says(0, "conch lock ' -x' --owner o --once first -- true; conch jobs ' -x' --runs", "succeeded")
-	_, advice, _ = strings.Cut(m.run(0, "conch unlock --force --reason test -- -x"), "has stopped: ")
-	m.says(0, advice, "The lock is free.")
+	m.says(0, m.lastResort("conch unlock --force --reason test -- -x"), "The lock is free.")
 
 	hold := m.start("exec conch hold h --lease 1h --max-time 1ms")
 	hold.Await(`"lost"`)

@@ -68,7 +68,7 @@ func TestStatusOfManyLocks(t *testing.T) {
 	}
 	v.Locks[900].Waiters = []view.Waiter{{Peer: "a"}}
 	var out strings.Builder
-	if err := Status(&out, new(view.Status), v); err != nil {
+	if err := Status(&fitted{out: &out, width: 100}, new(view.Status), v); err != nil {
 		t.Fatal(err)
 	}
 	if got := out.String(); strings.Count(got, "\n") > 30 || !strings.Contains(got, "order/900 ") || !strings.Contains(got, "and at least 985 more") {
