@@ -1,6 +1,7 @@
 package join
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"sync"
@@ -48,6 +49,10 @@ func (m *Member) storedByVoters(ctx context.Context, c algo.Configuration) (unaw
 
 // abandoned reports whether Abandon was called for the member's directory.
 func (m *Member) abandoned() bool {
+	// A member asks every few seconds, and parsing the private keys costs far more than this search.
+	if data, _ := m.host.Disk.ReadKeys(); !bytes.Contains(data, []byte(Removed)) {
+		return false
+	}
 	k, err := readKeys(m.host.Disk)
 	return err == nil && k.State == Removed
 }
