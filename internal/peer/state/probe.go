@@ -5,14 +5,20 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"syscall"
 )
+
+// closeUnlocks says that bbolt locks the state file with fcntl. A process loses such a lock when it
+// closes any descriptor of the file.
+var closeUnlocks = slices.Contains([]string{"aix", "android", "illumos", "solaris"}, runtime.GOOS)
 
 // Probe fails if the file system of the state file has given up, or with fs.ErrNotExist if the file was
 // moved or deleted. Probe never writes, because a write during a short outage of the storage leaves
 // ext4 read-only, and a write during a snapshot hangs.
 func (s *State) Probe() error {
-	if s.file == nil {
+	if s.file == nil || closeUnlocks {
 		return nil
 	}
 	f, err := os.OpenFile(s.file.path, os.O_WRONLY, 0)

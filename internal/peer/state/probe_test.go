@@ -36,7 +36,7 @@ func TestProbe(t *testing.T) {
 	if !InUse(dir) {
 		t.Error("the probe has unlocked the file")
 	}
-	if runtime.GOOS == "windows" { // An open file cannot be moved there.
+	if runtime.GOOS == "windows" || closeUnlocks { // Windows cannot move an open file.
 		return
 	}
 	if err := os.Rename(s.file.path, filepath.Join(dir, "moved")); err != nil {
