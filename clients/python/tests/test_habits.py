@@ -161,6 +161,17 @@ def test_waits_for_others_get_no_warning(one, name, in_task, impatient, backgrou
     assert not caplog.messages
 
 
+@pytest.mark.skipif(sys.version_info >= (3, 14), reason="a with statement looks like any call")
+def test_a_block_is_noticed_beside_a_direct_call_of_enter(one, name, monkeypatch):
+    async def give_up(request, client):
+        await asyncio.to_thread(outer.release)
+
+    monkeypatch.setattr(_nested.Request, "_warn_of_own_block", give_up)
+    contextlib.nullcontext().__enter__()
+    with one.lock(name) as outer, pytest.raises(conch.ConchError, match="wait for itself"):
+        one.lock(name)
+
+
 class WithStack:
     def __init__(self, client, name):
         stack = contextlib.ExitStack()
