@@ -128,7 +128,7 @@ func TestExpiredHoldIsCancelled(t *testing.T) {
 // the programs and of the network, but not the order of goroutines within one instant.
 func TestRandomLateCalls(t *testing.T) {
 	t.Parallel()
-	seeds := longtest.Rounds[uint64](5, 40, 100)
+	seeds := longtest.Rounds[uint64](2, 40, 100)
 	if longtest.Race {
 		seeds = 10
 	}

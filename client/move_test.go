@@ -150,6 +150,7 @@ func TestBlip(t *testing.T) {
 
 // These are the outages that docs/operations.md lists.
 func TestLongerOutages(t *testing.T) {
+	longtest.Skip(t)
 	for _, lease := range []time.Duration{ttl, 2 * ttl, 6 * ttl} {
 		for outage, least := range map[time.Duration]time.Duration{lease * 2 / 5: lease / 3, lease * 2 / 3: 0} {
 			inNetwork(t, fmt.Sprint(lease, "/", outage), func(t *testing.T, n *network) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // lagging returns a connection whose answers arrive d later.
@@ -54,6 +55,7 @@ func lagging(far net.Conn, d time.Duration) net.Conn {
 
 // A peer that answers each step of a handshake slowly must not use up the lease.
 func TestCrowdPassesSlowPeer(t *testing.T) {
+	longtest.Skip(t)
 	for d := 880 * time.Millisecond; d <= time.Second; d += 20 * time.Millisecond {
 		inNetwork(t, d.String(), func(t *testing.T, n *network) {
 			n.crowd("a")
@@ -79,7 +81,7 @@ func TestCrowdPassesSlowPeer(t *testing.T) {
 
 // Only an idle client is patient with a crowded peer. A waiter gives up a dead connection within a TTL.
 func TestCrowdedWaiter(t *testing.T) {
-	for phase := range 5 {
+	for phase := range longtest.Pick(1, 5, 5) {
 		inNetwork(t, fmt.Sprint("keeps its turn, phase=", phase), func(t *testing.T, n *network) {
 			n.crowd("a")
 			hold := must(n.Peer("b").Mutex("x").Lock(t.Context()))

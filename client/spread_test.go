@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/sys/clock"
 	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // dialOrders returns the different orders in which 200 clients try addresses that refuse them.
@@ -43,6 +44,7 @@ func dialOrders(t *testing.T, cfg client.Config, prepare func(*client.Client)) (
 }
 
 func TestClientsOfACredentialSpread(t *testing.T) {
+	longtest.Skip(t)
 	addrs := []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"}
 	const all = 3 * 2 * 1
 	if got := dialOrders(t, client.Config{Credential: credentialFor(t, addrs...)}, func(*client.Client) {}); len(got) != all {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // What relay claims to cost is the table at the head of its specification
@@ -23,6 +24,9 @@ func paper(t *testing.T, test func(t *testing.T, n int, r *run)) {
 	t.Helper()
 	for _, n := range []int{3, 5, 9, 15} {
 		t.Run(fmt.Sprintf("relay/%d", n), func(t *testing.T) {
+			if n > 9 {
+				longtest.Skip(t)
+			}
 			r := newRun(t, n, tick)
 			r.stays = tick
 			test(t, n, r)

@@ -13,11 +13,13 @@ import (
 	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // The bad days of managed clusters are tested in virtual time, in internal/peer. This test has
 // real connections, certificates and directories. The only vote goes from a to b.
 func TestManagedWithTLS(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -21,6 +21,7 @@ import (
 	"github.com/conchlock/conch/internal/server/service"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/certstest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // must returns a value that a test cannot do without.
@@ -33,6 +34,7 @@ func must[T any](v T, err error) T {
 
 // The certificate of a removed peer is still valid, so this test needs real connections.
 func TestRemovedMemberIsShutOut(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/testkit/certstest"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // writeRules writes a file that gives all rights to somebody.
@@ -90,6 +91,7 @@ func TestWarningsAboutMissingProtection(t *testing.T) {
 }
 
 func TestAdminRefusesARemovedPeer(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	ca, free := certstest.New(t, t.TempDir()), threePeers(t)
 	dir, own := t.TempDir(), ca.Peer(t, "a")

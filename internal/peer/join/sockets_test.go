@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/internal/peer"
 	"github.com/conchlock/conch/internal/peer/join"
 	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/virtual"
 )
 
@@ -41,6 +42,7 @@ func pair(t *testing.T) (a, b *conch.Peer) {
 }
 
 func TestRemovalClosesConnections(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	a, b := pair(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)

@@ -58,7 +58,7 @@ func TestManyMachinesRead(t *testing.T) {
 		machines, callers int
 		unlinked          bool
 	}{
-		{"three vote", three, machines, 1, false},
+		{"three vote", three, longtest.Pick(many, machines, machines), 1, false},
 		{"all vote", nil, many, 1, false},
 		{"unlinked guests", three, many, 1, true},
 		{"several callers", three, many, 4, false},

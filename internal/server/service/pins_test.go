@@ -31,6 +31,7 @@ import (
 	"github.com/conchlock/conch/internal/server/inbound"
 	"github.com/conchlock/conch/internal/server/service"
 	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/virtual"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
@@ -221,6 +222,7 @@ func TestPinnedRevocationWaitsForTheLease(t *testing.T) {
 // A peer that is behind refuses a valid credential, as an older release does with a limited one. So a call
 // waits while the peer that has accepted the credential is silent, but not forever.
 func TestPinnedRefusalByAnotherPeerIsNotFinalAtOnce(t *testing.T) {
+	longtest.Skip(t)
 	for _, recovers := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			p := newPinned(t).start("a", "b", "c")
