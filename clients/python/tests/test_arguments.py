@@ -3,6 +3,7 @@
 import base64
 import datetime
 import socket
+from collections import UserString
 from datetime import timedelta
 from zoneinfo import ZoneInfo
 
@@ -98,6 +99,19 @@ def test_loose_types_that_work(one, name):
         one.lock(name, **arguments).release()
     with one.lock(name) as hold:
         assert not hold.done(17)
+
+
+def test_a_share_with_an_exponent(one, name):
+    with one.lock(name, slots="2e0", take="10e-1"), one.lock(name, slots=2, wait=30):
+        with pytest.raises(conch.NotAcquired):
+            one.lock(name, slots=2, wait=0)
+    with pytest.raises(TypeError, match="^slots must be an int"):
+        one.lock(name, slots="25e-1")
+
+
+def test_an_address_as_a_user_string(cluster, connect, name):
+    with connect([UserString(cluster.addr["a"])]).lock(name) as hold:
+        assert hold.token > 0
 
 
 def test_a_zone_without_a_name(one, name):

@@ -13,6 +13,7 @@ import stat
 import sys
 import tempfile
 import time
+from collections import UserString
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
@@ -253,7 +254,7 @@ def split(addr: str | Sequence[str]) -> list[str]:
         raise wrong_type("addr", addr, "a str or a list of str")
     addrs = _split_list(addr) if isinstance(addr, str) else list(addr)
     for one in addrs:
-        if not isinstance(one, str):
+        if not isinstance(one, (str, UserString)):
             raise wrong_type("each address in addr", one, "a str")
         if one == UNIX or not one.startswith(UNIX):
             host_and_port(one)

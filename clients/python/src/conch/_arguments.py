@@ -99,13 +99,16 @@ def lock_name(name: str) -> str:
 def share(slots: int, take: int) -> dict[str, int]:
     """Return the message for a share of a lock. The peer also reads 3.0 and "3" as numbers."""
     for name, value in ("slots", slots), ("take", take):
-        if value is not None and not re.fullmatch(r"-?[0-9]+(\.0+)?", _as_json(value)):
+        if value is not None and not _is_whole_number(value):
             raise _refused(name, value, "an int")
     return {"take": take, "of": slots}
 
 
-def _as_json(value: object) -> str:
-    return json.dumps(value, default=repr).strip('"')
+def _is_whole_number(value: object) -> bool:
+    try:
+        return float(json.dumps(value, default=repr).strip('"')).is_integer()
+    except ValueError:
+        return False
 
 
 def key(value: str | datetime.date, name: str = "key") -> str:
