@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/holdkind"
+	"github.com/conchlock/conch/internal/virtual"
 	"github.com/conchlock/conch/view"
 )
 
@@ -63,5 +65,38 @@ func TestHungAfter(t *testing.T) {
 				t.Errorf("%v, want %q", err, want)
 			}
 		}
+	})
+}
+
+// The limit is stored when the run begins, so the alarm needs no further write.
+func TestHungAfterWithReadOnlyDisks(t *testing.T) {
+	t.Parallel()
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c := kind.Cluster(t, 3)
+		setFault := func(fault virtual.DiskFault) {
+			for _, name := range []string{"a", "b", "c"} {
+				env.Open(c).SetDiskFault(name, fault)
+			}
+		}
+		expect := func(want view.JobState) {
+			t.Helper()
+			if list, err := c.Client("b").Jobs(t.Context(), "x"); err != nil || list.Jobs[0].State != want {
+				t.Errorf("the job is not %s: %+v, %v", want, list.Jobs, err)
+			}
+		}
+		err := kind.Mutex(t, c.Client("a"), "x").Do(t.Context(), func(ctx context.Context, _ conch.Token) error {
+			setFault(virtual.ReadOnly)
+			<-time.After(9 * time.Second)
+			expect(view.JobRunning)
+			<-time.After(2 * time.Second)
+			expect(view.JobHung)
+			setFault(virtual.NoFault)
+			<-time.After(2 * time.Second) // A voter refuses writes until it has tried its disk again.
+			return ctx.Err()
+		}, conch.Once("1"), conch.WithHungAfter(10*time.Second))
+		if err != nil {
+			t.Errorf("the late success: %v", err)
+		}
+		expect(view.JobOK)
 	})
 }
