@@ -161,7 +161,6 @@ def test_waits_for_others_get_no_warning(one, name, in_task, impatient, backgrou
     assert not caplog.messages
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 14), reason="a with statement looks like any call")
 def test_a_block_is_noticed_beside_a_direct_call_of_enter(one, name, monkeypatch):
     async def give_up(request, client):
         await asyncio.to_thread(outer.release)
