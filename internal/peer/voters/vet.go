@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -12,13 +13,17 @@ import (
 
 // This file checks an operator's plan as a whole, so that a change is not refused halfway.
 
-// vet returns the steps that were planned from this survey, or the reason to refuse them.
-func (s *Survey) vet(p *planner) ([]Step, error) {
+// A draft plans a change from a survey, and checks each step by itself.
+type draft func(*Survey) *planner
+
+// vet returns the steps of a change, or the reason to refuse them.
+func (s *Survey) vet(change draft) ([]Step, error) {
+	p := change(s)
 	if len(p.steps) > 0 {
-		p.err = cmp.Or(s.CheckOwnDisk(), p.err)
+		p.err = cmp.Or(s.CheckOwnDisk(), p.err, s.checkOwnLinks())
 	}
 	if p.err == nil && s.stores(s.Configuration) { // Without enough disks, a change may be the way out.
-		s.checkLinks(p)
+		s.checkLinks(p, change)
 	}
 	if p.err != nil {
 		return nil, p.err
@@ -35,9 +40,29 @@ func (s *Survey) CheckOwnDisk() error {
 		"There, conch remove %[1]s takes this machine out", s.Self)
 }
 
+// checkOwnLinks refuses a change if too few voters seem to store only because this peer cannot reach them.
+func (s *Survey) checkOwnLinks() error {
+	usable := s.usable(s)
+	if s.stores(s.Configuration) || len(usable) < s.needed(s.Configuration) {
+		return nil
+	}
+	return refuse("%s cannot reach %s. Allow connections between them in both directions, or make the change on another member",
+		s.Self, s.firstUnlinked(s.Self, usable))
+}
+
+// usable lists the voters of a cluster that store, and those that only other voters reach now. Nothing
+// is known about the disks of the latter.
+func (s *Survey) usable(cluster *Survey) []algo.PeerName {
+	storing, running := cluster.storing(), s.running()
+	return slices.DeleteFunc(cluster.Voters(), func(name algo.PeerName) bool {
+		outOfReach := running[name] && !s.Peers[name].Up
+		return !outOfReach && !slices.Contains(storing, name)
+	})
+}
+
 // checkLinks refuses a plan that strands a voter. A link may be missing only because a member has just
 // started or got its vote, so the plan waits in those cases.
-func (s *Survey) checkLinks(p *planner) {
+func (s *Survey) checkLinks(p *planner, change draft) {
 	a, b := s.stranded(p)
 	switch justStarted := min(s.Peers[a].Present, s.Peers[b].Present) < time.Duration(s.TTL); {
 	case a == "":
@@ -45,23 +70,27 @@ func (s *Survey) checkLinks(p *planner) {
 		p.steps[0].WaitsFor = cmp.Or(p.steps[0].WaitsFor, fmt.Sprintf("%s and %s to reach each other", a, b))
 	default:
 		p.refuse("%s and %s cannot reach each other, so this change would leave %[1]s without a majority. "+
-			"Allow connections between them in both directions%[3]s. Then repeat this command", a, b, s.removalAdvice(a, b))
+			"Allow connections between them in both directions%[3]s. Then repeat this command", a, b, s.removalAdvice(change))
 	}
 }
 
-// removalAdvice offers the first removal that would be allowed: of a voter that is missing or failing, or
-// of another voter at an end of a broken link. It returns "" if there is none.
-func (s *Survey) removalAdvice(ends ...algo.PeerName) string {
-	useless := slices.DeleteFunc(s.Voters(), func(name algo.PeerName) bool { return slices.Contains(s.storing(), name) })
-	ends = slices.DeleteFunc(ends, func(name algo.PeerName) bool { return name == s.Self || !slices.Contains(s.Voters(), name) })
-	for _, name := range append(useless, ends...) {
-		p, names := s.newPlanner(), []algo.PeerName{name}
-		p.expel(names, Removal{Names: names}, true)
-		if voter, _ := s.stranded(p); voter == "" && p.err == nil {
-			return fmt.Sprintf(", or run conch remove %s first", name)
-		}
+// removalAdvice offers to remove the voters that are dead or failing, if both that removal and the
+// repeated change would succeed. Otherwise it returns "".
+func (s *Survey) removalAdvice(change draft) string {
+	useless := slices.DeleteFunc(s.Voters(), func(name algo.PeerName) bool { return slices.Contains(s.usable(s), name) })
+	if len(useless) == 0 {
+		return ""
 	}
-	return ""
+	cluster := s
+	for _, next := range []draft{Removal{Names: useless}.draft, change} {
+		p := next(cluster)
+		stops := p.err != nil || slices.ContainsFunc(p.steps, func(step Step) bool { return step.WaitsFor != "" })
+		if voter, _ := cluster.stranded(p); voter != "" || stops {
+			return ""
+		}
+		cluster = &p.Survey
+	}
+	return fmt.Sprintf(", or run conch remove %s first", strings.ReplaceAll(algo.JoinNames(useless), ", ", " "))
 }
 
 // stranded returns a member that votes at the end of a plan and lacks a majority on the way, and a voter
@@ -79,8 +108,8 @@ func (s *Survey) stranded(p *planner) (voter, unreached algo.PeerName) {
 			return spare, other // A spare needs a majority to get ready for its vote.
 		}
 		cluster.Configuration = step.Next
-		for _, name := range cluster.storing() {
-			if other := s.lacks(name, &cluster); other != "" && slices.Contains(p.Voters(), name) {
+		for _, name := range s.usable(&p.Survey) {
+			if other := s.lacks(name, &cluster); other != "" {
 				return name, other
 			}
 		}
@@ -91,18 +120,23 @@ func (s *Survey) stranded(p *planner) (voter, unreached algo.PeerName) {
 // lacks returns a voter that a member cannot reach, if the present links give that member no majority
 // of the voters that store in a cluster. Otherwise it returns "".
 func (s *Survey) lacks(name algo.PeerName, cluster *Survey) algo.PeerName {
-	missed := slices.DeleteFunc(cluster.storing(), func(voter algo.PeerName) bool { return !s.cut(name, voter) })
-	if len(missed) == 0 || len(cluster.storing())-len(missed) >= cluster.needed(cluster.Configuration) {
+	counted := cluster.storing()
+	if slices.Contains(cluster.Voters(), name) && !cluster.Peers[name].Up {
+		counted = append(counted, name) // A voter that this peer cannot reach still has its own vote.
+	}
+	missed := slices.DeleteFunc(slices.Clone(counted), func(voter algo.PeerName) bool { return !s.cut(name, voter) })
+	if len(missed) == 0 || len(counted)-len(missed) >= cluster.needed(cluster.Configuration) {
 		return ""
 	}
 	return missed[0]
 }
 
-// cut reports whether two members that are up should have a link now, and are known to have none.
+// cut reports whether two running members should have a link now, and are known to have none.
 func (s *Survey) cut(a, b algo.PeerName) bool {
 	if linked, known := s.Linked(a, b); linked || !known {
 		return false
 	}
-	voters, up := s.Voters(), s.Peers[a].Up && s.Peers[b].Up
-	return up && (slices.Contains(voters, a) || slices.Contains(voters, b))
+	voters, running := s.Voters(), s.running()
+	needLink := slices.Contains(voters, a) || slices.Contains(voters, b)
+	return needLink && running[a] && running[b]
 }
