@@ -65,8 +65,26 @@ func TestRemovalWaitsOnlyBrieflyForALink(t *testing.T) {
 		}
 		began := time.Now()
 		f.refusesRemoval("a", "a")
-		if waited := time.Since(began); waited > ttl+time.Second {
+		if waited := time.Since(began); waited > ttl {
 			f.t.Errorf("the refusal comes after %s", waited)
 		}
 	})
+}
+
+// For a moment, some voters still announce their link to a peer that has stopped.
+func TestRemovalJustAfterAnotherVoterStops(t *testing.T) {
+	longtest.Skip(t)
+	for _, dryRun := range []bool{false, true} {
+		invited(t, conch.Config{TTL: 5 * ttl}, "bcde", func(f *fleet) {
+			pass(25 * ttl)
+			f.crash("e") // The voters announce this, and then pause.
+			pass(50 * time.Millisecond)
+			f.crash("c")
+			pass(100 * time.Millisecond)
+			change := conch.Change{Remove: "b", Add: "d", DryRun: dryRun}
+			if _, err := f.peers["a"].ChangeVoters(f.t.Context(), change, byOperator, func(view.Step) {}); err != nil {
+				f.t.Errorf("%+v: %v", change, err)
+			}
+		})
+	}
 }

@@ -2,10 +2,10 @@ package voters
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/view"
@@ -15,6 +15,13 @@ import (
 
 // A draft plans a change from a survey, and checks each step by itself.
 type draft func(*Survey) *planner
+
+// linkError is a refusal because of a link that seems broken.
+type linkError struct{ error }
+
+func (e linkError) Unwrap() error { return e.error }
+
+func blamesLink(err error) bool { return errors.As(err, new(linkError)) }
 
 // vet returns the steps of a change, or the reason to refuse them.
 func (s *Survey) vet(change draft) ([]Step, error) {
@@ -46,8 +53,8 @@ func (s *Survey) checkOwnLinks() error {
 	if s.stores(s.Configuration) || len(usable) < s.needed(s.Configuration) {
 		return nil
 	}
-	return refuse("%s cannot reach %s. Allow connections between them in both directions, or make the change on another member",
-		s.Self, s.firstUnlinked(s.Self, usable))
+	return linkError{refuse("%s cannot reach %s. Allow connections between them in both directions, or make the change on another member",
+		s.Self, s.firstUnlinked(s.Self, usable))}
 }
 
 // usable lists the voters of a cluster that store, and those that only other voters reach now. Nothing
@@ -60,37 +67,46 @@ func (s *Survey) usable(cluster *Survey) []algo.PeerName {
 	})
 }
 
-// checkLinks refuses a plan that strands a voter. A link may be missing only because a member has just
-// started or got its vote, so the plan waits in those cases.
+// checkLinks refuses a plan that strands a voter. While the last step settles, the plan waits instead,
+// because a new voter may still be making its links.
 func (s *Survey) checkLinks(p *planner, change draft) {
-	a, b := s.stranded(p)
-	switch justStarted := min(s.Peers[a].Present, s.Peers[b].Present) < time.Duration(s.TTL); {
+	switch a, b := s.stranded(p); {
 	case a == "":
-	case justStarted || s.unsettled(Step{}) != "":
+	case s.unsettled(Step{}) != "":
 		p.steps[0].WaitsFor = cmp.Or(p.steps[0].WaitsFor, fmt.Sprintf("%s and %s to reach each other", a, b))
 	default:
-		p.refuse("%s and %s cannot reach each other, so this change would leave %[1]s without a majority. "+
-			"Allow connections between them in both directions%[3]s. Then repeat this command", a, b, s.removalAdvice(change))
+		p.err = linkError{refuse("%s and %s cannot reach each other, so this change would leave %[1]s without a majority. "+
+			"Allow connections between them in both directions%[3]s. Then repeat this command", a, b, s.removalAdvice(a, change))}
 	}
 }
 
-// removalAdvice offers to remove the voters that are dead or failing, if both that removal and the
-// repeated change would succeed. Otherwise it returns "".
-func (s *Survey) removalAdvice(change draft) string {
-	useless := slices.DeleteFunc(s.Voters(), func(name algo.PeerName) bool { return slices.Contains(s.usable(s), name) })
-	if len(useless) == 0 {
-		return ""
+// removalAdvice offers a removal after which a change would succeed: of the voters that are dead or
+// failing, or else of the stranded voter if that has no majority even now. It returns "" if neither helps.
+func (s *Survey) removalAdvice(stranded algo.PeerName, change draft) string {
+	options := [][]algo.PeerName{slices.DeleteFunc(s.Voters(), func(name algo.PeerName) bool { return slices.Contains(s.usable(s), name) })}
+	if slices.Contains(s.Voters(), stranded) && s.lacks(stranded, s) != "" {
+		options = append(options, []algo.PeerName{stranded})
 	}
+	for _, names := range options {
+		if len(names) > 0 && s.allows(Removal{Names: names}.draft, change) {
+			return fmt.Sprintf(", or run conch remove %s first", strings.ReplaceAll(algo.JoinNames(names), ", ", " "))
+		}
+	}
+	return ""
+}
+
+// allows reports whether some changes would succeed one after the other.
+func (s *Survey) allows(changes ...draft) bool {
 	cluster := s
-	for _, next := range []draft{Removal{Names: useless}.draft, change} {
-		p := next(cluster)
+	for _, change := range changes {
+		p := change(cluster)
 		stops := p.err != nil || slices.ContainsFunc(p.steps, func(step Step) bool { return step.WaitsFor != "" })
 		if voter, _ := cluster.stranded(p); voter != "" || stops {
-			return ""
+			return false
 		}
 		cluster = &p.Survey
 	}
-	return fmt.Sprintf(", or run conch remove %s first", strings.ReplaceAll(algo.JoinNames(useless), ", ", " "))
+	return true
 }
 
 // stranded returns a member that votes at the end of a plan and lacks a majority on the way, and a voter
@@ -121,8 +137,8 @@ func (s *Survey) stranded(p *planner) (voter, unreached algo.PeerName) {
 // of the voters that store in a cluster. Otherwise it returns "".
 func (s *Survey) lacks(name algo.PeerName, cluster *Survey) algo.PeerName {
 	counted := cluster.storing()
-	if slices.Contains(cluster.Voters(), name) && !cluster.Peers[name].Up {
-		counted = append(counted, name) // A voter that this peer cannot reach still has its own vote.
+	if !cluster.Peers[name].Up { // The member may rely on voters that this peer cannot reach, including itself.
+		counted = s.usable(cluster)
 	}
 	missed := slices.DeleteFunc(slices.Clone(counted), func(voter algo.PeerName) bool { return !s.cut(name, voter) })
 	if len(missed) == 0 || len(counted)-len(missed) >= cluster.needed(cluster.Configuration) {
