@@ -71,16 +71,19 @@ func TestRemovalWaitsOnlyBrieflyForALink(t *testing.T) {
 	})
 }
 
-// For a moment, some voters still announce their link to a peer that has stopped.
-func TestRemovalJustAfterAnotherVoterStops(t *testing.T) {
+// The members lose their links to a dying voter one by one, which at first looks like broken links.
+func TestChangeWhileAnotherVoterDies(t *testing.T) {
 	longtest.Skip(t)
 	for _, dryRun := range []bool{false, true} {
 		invited(t, conch.Config{TTL: 5 * ttl}, "bcde", func(f *fleet) {
 			pass(25 * ttl)
-			f.crash("e") // The voters announce this, and then pause.
-			pass(50 * time.Millisecond)
-			f.crash("c")
-			pass(100 * time.Millisecond)
+			f.cut("c", "ade", true)
+			for f.peers["a"].Health().Voters[2].State == view.MemberUp {
+				pass(ttl / 50)
+			}
+			pass(ttl)
+			last := time.AfterFunc(ttl, func() { f.cut("c", "b", true) })
+			defer last.Stop()
 			change := conch.Change{Remove: "b", Add: "d", DryRun: dryRun}
 			if _, err := f.peers["a"].ChangeVoters(f.t.Context(), change, byOperator, func(view.Step) {}); err != nil {
 				f.t.Errorf("%+v: %v", change, err)
