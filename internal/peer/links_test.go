@@ -1,6 +1,7 @@
 package peer_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -65,7 +66,7 @@ func TestRemovalWaitsOnlyBrieflyForALink(t *testing.T) {
 		}
 		began := time.Now()
 		f.refusesRemoval("a", "a")
-		if waited := time.Since(began); waited > ttl {
+		if waited := time.Since(began); waited != ttl {
 			f.t.Errorf("the refusal comes after %s", waited)
 		}
 	})
@@ -90,4 +91,20 @@ func TestChangeWhileAnotherVoterDies(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWaitForALinkEndsWithItsContext(t *testing.T) {
+	longtest.Skip(t)
+	invited(t, conch.Config{TTL: ttl}, "bc", func(f *fleet) {
+		f.cut("b", "c", true)
+		pass(15 * ttl)
+		for _, dryRun := range []bool{false, true} {
+			ctx, cancel := context.WithTimeout(f.t.Context(), ttl/4)
+			_, err := f.peers["a"].ChangeVoters(ctx, conch.Change{Remove: "a", DryRun: dryRun}, byOperator, func(view.Step) {})
+			cancel()
+			if !errors.Is(err, context.DeadlineExceeded) {
+				f.t.Errorf("dry run %v: %v", dryRun, err)
+			}
+		}
+	})
 }

@@ -2,6 +2,7 @@ package voters
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -42,20 +43,27 @@ func (c *Cluster) link(ctx context.Context, within time.Duration, names []algo.P
 	defer cancel()
 	c.Node.Reach(ctx, names...)
 	_ = c.await(ctx, func(s *Survey) bool { // A peer that is too late counts as down.
-		return !slices.ContainsFunc(names, func(name algo.PeerName) bool { return s.Peers[name].Reason == reasonConnecting })
+		return !slices.ContainsFunc(names, func(name algo.PeerName) bool { return s.Peers[name].Connecting })
 	})
 }
 
 // awaitLinks returns a survey and its plan. It waits up to a TTL while the plan blames a link, because
 // links also seem broken just after a member has started or stopped.
 func (c *Cluster) awaitLinks(ctx context.Context, plan plan) (*Survey, []Step, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(c.Node.TTL()))
+	ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(c.Node.TTL()), errLate)
 	defer cancel()
-	_ = c.await(ctx, func(s *Survey) bool { // The plan below has the reason.
-		_, err := plan(*s)
-		return !blamesLink(err)
-	})
 	s := c.Survey()
-	steps, err := plan(*s)
-	return s, steps, err
+	steps, refused := plan(*s)
+	if !blamesLink(refused) {
+		return s, steps, refused
+	}
+	err := c.await(ctx, func(now *Survey) bool {
+		s = now
+		steps, refused = plan(*s)
+		return !blamesLink(refused)
+	})
+	if err != nil && !errors.Is(err, errLate) {
+		return s, nil, err
+	}
+	return s, steps, refused
 }
