@@ -76,6 +76,9 @@ func (r *runner) handle(s syscall.Signal) {
 		r.reload()
 		return
 	}
+	if s == unix.SIGPIPE && r.output != nil { // It comes from writing the command's output.
+		return
+	}
 	r.passed[s] = true
 	typed := s == unix.SIGINT || s == unix.SIGQUIT || s == unix.SIGWINCH
 	if typed && r.early <= 0 && r.beside && !r.apart && !r.exited && r.tty.foreground() {

@@ -93,7 +93,8 @@ func (j job) start(c *Command, env []string) (p windows.ProcessInformation, err 
 	}
 	info := windows.StartupInfoEx{ProcThreadAttributeList: attributes.List()}
 	info.Cb, info.Flags = uint32(unsafe.Sizeof(info)), windows.STARTF_USESTDHANDLES
-	info.StdInput, info.StdOutput, info.StdErr = windows.Stdin, windows.Stdout, windows.Stderr
+	files := c.spec.redirect(uintptr(windows.Stdin), uintptr(windows.Stdout), uintptr(windows.Stderr))
+	info.StdInput, info.StdOutput, info.StdErr = windows.Handle(files[0]), windows.Handle(files[1]), windows.Handle(files[2])
 	for _, std := range []windows.Handle{info.StdInput, info.StdOutput, info.StdErr} {
 		_ = inherit(std, true) // There may be none.
 	}
