@@ -17,7 +17,7 @@ var written = regexp.MustCompile("(?m)(?:^\\s*(?:\\$ )?|`)(?:conch|go run \\./cm
 func TestDocsCommands(t *testing.T) {
 	t.Parallel()
 	root := os.DirFS("../..")
-	pages := []string{"README.md", "CONTRIBUTING.md", "packaging/README.md", "discovery/serf/README.md"}
+	pages := []string{"README.md", "CONTRIBUTING.md", "packaging/README.md"}
 	for _, pattern := range []string{"docs/*.md", "docs/*/README.md", "docs/internals/[a-z]*.md", "internal/*/README.md", "internal/sys/*/README.md"} {
 		matches, err := fs.Glob(root, pattern)
 		if err != nil {

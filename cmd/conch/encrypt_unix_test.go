@@ -124,7 +124,7 @@ func encrypted(s conch.Status) bool {
 	return ends
 }
 
-// A running cluster changes to TLS as internal/access/README.md says: every peer is started again twice,
+// A running cluster changes to TLS as docs/certificates.md says: every peer is started again twice,
 // one at a time. No hold of another peer ends by that.
 func TestFromPlainToTLS(t *testing.T) {
 	longtest.Skip(t)

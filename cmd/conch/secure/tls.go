@@ -71,7 +71,7 @@ func initCommand() *cobra.Command {
 			}
 			path := filepath.Join(dir, certs.AuthorityFile)
 			if err := write(path, files, false); err != nil {
-				return exists(err, "to replace an authority, make the new one in another directory; internal/access/README.md has the steps")
+				return exists(err, "to replace an authority, make the new one in another directory; docs/certificates.md has the steps")
 			}
 			return exit.Result(cmd, written{File: path, Key: certs.KeyFile(path), Until: stored(until)},
 				"%s: an authority until %s; every machine needs this file\n%s: its key; keep it secret, and on this machine\n",
