@@ -21,12 +21,12 @@ type Advice struct {
 // Action is something that an operator can do about a job. If Conch has no command for it, To says
 // what to do, and Command is empty.
 type Action struct {
-	To      string `json:"to"`      // such as "To run it again"
+	To      string `json:"to"`      // such as "To resume it"
 	Command string `json:"command"` // for a shell, or empty; COMMAND stands for the job's own command, and TOKEN for its hold's token
 }
 
-// Explain returns the Advice in one line, such as "export failed on web2 at 03:00 UTC (exit code 2). To
-// run it again: conch lock export --rerun -- COMMAND". It returns "" if the job is ok or running.
+// Explain returns the Advice in one line, such as "export is paused by alice@web1 since 14:02 UTC. To
+// resume it: conch jobs resume export". It returns "" if the job is ok or running.
 func (j *Job) Explain(now time.Time) string {
 	a := j.Advice(now)
 	text, separator := a.What, " "
@@ -99,6 +99,9 @@ func (j *Job) rerunAdvice(now time.Time, steps []Action) Advice {
 		a.What += fmt.Sprintf(" Its lock is %s. Other starts wait until the owner releases the lock.", r.Explain(now))
 	} else if j.State == JobOverdue {
 		a.What += " Check that its scheduler starts it, and that nobody else holds its lock."
+		// Only a start tells Conch of a new schedule. A start by hand could take the place of a real run.
+		a.What += " If you have changed its schedule, wait for its next run, which ends this alarm."
+		a.Steps = append(a.Steps, Action{"If you have removed the job", "conch jobs forget " + words.LockForShell(j.Name)})
 	}
 	return a
 }
