@@ -1,6 +1,10 @@
 package view
 
-import "time"
+import (
+	"fmt"
+	"strings"
+	"time"
+)
 
 // Job sums up what a lock remembers about the runs under it.
 type Job struct {
@@ -128,4 +132,16 @@ type Failure struct {
 // then that of its start.
 func (f *Failure) End() (t time.Time, known bool) {
 	return f.At.Add(f.Took), f.Took > 0 || f.ExitCode != 0
+}
+
+// Reason returns the exit code and the error in one text, such as "exit code 2" or "exit code 3: no paper".
+func (f *Failure) Reason() string {
+	switch code := fmt.Sprintf("exit code %d", f.ExitCode); {
+	case f.ExitCode <= 0:
+		return f.Error
+	case strings.HasSuffix(f.Error, code):
+		return code
+	default:
+		return code + ": " + f.Error
+	}
 }

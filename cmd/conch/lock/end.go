@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/hold/nesting"
+	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/view"
@@ -25,7 +26,7 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 	text := exit.Unprefixed(err)
 	switch {
 	case ctx.Err() != nil:
-		return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q", name))
+		return o.interrupted(ctx, name, err)
 	case errors.Is(err, nesting.ErrItself), errors.Is(err, conch.ErrNotesFull):
 	case errors.Is(err, conch.ErrSelfDeadlock): // With --code-not-acquired 0, the job around would succeed.
 		return exit.With(exit.NotAcquired, text)
@@ -42,6 +43,8 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 		text = fmt.Errorf("lock %q: %w; %w", name, conch.ErrNotAcquired, nesting.ErrItself)
 	case errors.Is(err, conch.ErrTaken) && o.codeNotAcquired == exit.OK:
 		return exit.With(exit.OK, nil) // The user expects that another one has it.
+	case errors.Is(err, memo.ErrNoRetry) && o.codeNotAcquired == exit.OK:
+		return exit.With(exit.OK, nil) // The start whose run has failed reports that.
 	case errors.Is(err, conch.ErrNotAcquired):
 		way, busy := o.inTheWay(ctx, name)
 		if busy && o.codeNotAcquired == exit.OK && !errors.Is(err, conch.ErrCannotTell) {
@@ -64,6 +67,18 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 		return exit.With(exit.Denied, text)
 	}
 	return exit.With(o.codeNotAcquired, text)
+}
+
+// interrupted ends a command that a signal has stopped while it waited. The message names the holder,
+// because it may be the only line in the log of a pipeline that has timed out.
+func (o *lockOptions) interrupted(ctx context.Context, name string, err error) error {
+	if _, ok := errors.AsType[*memo.TooEarly](err); ok {
+		return exit.Interrupted(ctx, fmt.Errorf("interrupted in the pause before the next try of %q", name))
+	}
+	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), wayTime*3/4) // Leave time to exit.
+	defer cancel()
+	way, _ := o.inTheWay(asking, name)
+	return exit.Interrupted(ctx, fmt.Errorf("interrupted while waiting for lock %q%s", name, way))
 }
 
 // wayTime is how long a command that was not run may take to find out why.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"strings"
 	"syscall"
@@ -68,13 +69,14 @@ func TestLockDiesOfTheSignal(t *testing.T) {
 func TestLockSignaledWhileWaiting(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	conchtest.Holding(t, addr)
+	conchtest.Holding(t, addr, "--label", "build-16")
+	namesHolder := regexp.MustCompile(`^conch: interrupted while waiting for lock "x"; .*build-16.*\n$`)
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
 		r := conchtest.StartLock(t, addr, "x", "--", "true")
 		conchtest.Wait(t, "it to be in the queue", func() bool { return queue(t, addr) == 1 })
 		r.Process.Signal(sig)
 		r.Process.Signal(sig)
-		if !diedOf(t, r, sig) || complaints(r) != "conch: interrupted while waiting for lock \"x\"\n" {
+		if !diedOf(t, r, sig) || !namesHolder.MatchString(complaints(r)) {
 			t.Errorf("%v ends it with %v: %s", sig, r.ProcessState, r.Err.String())
 		}
 		if n := queue(t, addr); n != 0 {

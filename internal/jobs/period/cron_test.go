@@ -95,7 +95,7 @@ func TestBadExpressions(t *testing.T) {
 		"@daily TZ=Asia/Tokyo":                  `--zone "Asia/Tokyo"`,
 		"0 17 * * * JST":                        "a time zone goes into --zone",
 		"@reboot":                               "@reboot names no time",
-		"@every 5m":                             "write a step",
+		"@every 5m":                             "--every 5m",
 		"@dayly":                                "use @hourly, @daily",
 		"CRON_TZ=UTC 0 3 * * *":                 "give it separately",
 		"0 3 30 2 *":                            `never fires: the month "2" has no day "30"`,

@@ -95,7 +95,7 @@ func timeFields(text string) ([]string, error) {
 	case words[0] == "@reboot":
 		return nil, errors.New("@reboot names no time, so machines cannot share its runs: write a time, " + example)
 	case words[0] == "@every":
-		return nil, errors.New(`cron does not know @every: write a step, such as "*/10 * * * *" for every 10 minutes`)
+		return nil, fmt.Errorf("@every names an interval, not times: replace the schedule with a period, as in: --every %s", Interval(text))
 	case len(words) > want && !isField(words[want]):
 		return nil, fmt.Errorf("this looks like a whole crontab line: give only its schedule, %.60q, without the user and the command; a time zone goes into --zone", strings.Join(words[:want], " "))
 	case want == 5 && len(words) > want:
@@ -252,4 +252,15 @@ func (e expression) seekMinute(from int, dir direction) (_ int, found bool) {
 		}
 	}
 	return 0, false
+}
+
+// Interval returns the period to advise for a text such as "@every 24h". If the text has no valid
+// period, the result is an example.
+func Interval(text string) string {
+	if words := strings.Fields(text); len(words) > 1 {
+		if _, err := New(words[1], "", 0); err == nil {
+			return words[1]
+		}
+	}
+	return "10m"
 }

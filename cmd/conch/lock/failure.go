@@ -1,0 +1,100 @@
+package lock
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/internal/sys/command"
+	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/sys/label"
+)
+
+// failure is the reason why a command's run is not done.
+type failure struct {
+	text string
+	code int
+}
+
+func (f failure) Error() string { return f.text }
+
+// ExitCode is what conch.Hold.Fail records.
+func (f failure) ExitCode() int { return f.code }
+
+// notStarted is a failure before any work, which uses up no attempt.
+type notStarted struct{ failure }
+
+func (notStarted) Unwrap() error { return fault.ErrNotStarted }
+
+// exitCode returns the code under which a failed run is reported.
+func exitCode(r command.Result) int {
+	if r.TimedOut {
+		return exit.TimedOut
+	}
+	return r.Code
+}
+
+// recordFailure records that a command has run and failed, with the end of its output if that was kept.
+func recordFailure(ctx context.Context, hold *conch.Hold, r command.Result) error {
+	output := r.Output
+	if len(output) == command.MaxOutput { // A secret whose beginning is cut off would not be recognized.
+		output = output[bytes.IndexAny(output[:len(output)/2], " \n")+1:]
+	}
+	how, lines := howEnded(r), memo.LastLines(output)
+	if lines == "" {
+		return hold.Fail(ctx, failure{how, exitCode(r)})
+	}
+	if !r.TimedOut && r.Signal == 0 {
+		how = ""
+	}
+	if err := hold.Fail(ctx, failure{memo.Quote(how, lines), exitCode(r)}); err != nil {
+		return err
+	}
+	// The lines get a write of their own, so that a full store refuses only them. The reason quotes their end.
+	_ = env.Open(new(conch.Mutex)).KeepOutput(ctx, hold, lines)
+	return nil
+}
+
+const (
+	// headStart lets the machines that have the program take the lock first. With --try, they would
+	// otherwise skip the job.
+	headStart = 2 * time.Second
+	// unstartableTime bounds the further wait for the peer, the lock and the voters.
+	unstartableTime = 3 * time.Second
+)
+
+// recordUnstartable records that a job's program is missing or not executable, unless a person has typed
+// the command. It prints nothing, because the error about the program is the one that matters.
+func (o *lockOptions) recordUnstartable(cmd *cobra.Command, name string, words []string, why *command.StartError) {
+	typed := o.once.rerun || show.IsTerminal(cmd.ErrOrStderr())
+	hasRecord := o.once.isJob() && o.peer.Name == "" // With --name, a peer would have to be started.
+	if typed || !hasRecord {
+		return
+	}
+	turn := time.Now().Add(headStart)
+	ctx, cancel := context.WithDeadline(cmd.Context(), turn.Add(unstartableTime))
+	defer cancel()
+	o.describe(label.For(words[0]), programOf(words, o.shell))
+	o.wait, o.try = 0, true // Without a peer, dial fails at once.
+	c, err := o.dial(ctx, cmd, o.peer.TTL)
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	if !backoff.Sleep(ctx, time.Until(turn)) {
+		return
+	}
+	m := c.Mutex(name).With(o.once.options(name, func(string) {})...).With(conch.WithLabel(o.label))
+	if o.reserve.owner != "" {
+		m = m.With(conch.WithOwner(o.reserve.owner))
+	}
+	env.Open(m).FailStart(ctx, m, why.Code, howEnded(command.Result{Err: why}))
+}

@@ -1,0 +1,120 @@
+package lock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/internal/sys/command"
+	"github.com/conchlock/conch/internal/sys/env"
+)
+
+// retryFlags say that a failed job is tried again after a pause.
+type retryFlags struct {
+	memo.Retry
+	stays bool // The start competes again after its own run has failed.
+}
+
+func (r *retryFlags) add(cmd *cobra.Command) {
+	cmd.Flags().DurationVar(&r.After, "retry-after", 0, "pause between the tries of a job; needs --attempts or --wait")
+}
+
+// checkRetry finds what is wrong with --retry-after, and adds it to the options of the job.
+func (o *lockOptions) checkRetry(cmd *cobra.Command) error {
+	switch f, r := cmd.Flags(), &o.retry; {
+	case !f.Changed("retry-after"):
+	case r.After <= 0 || r.After > period.Longest:
+		return exit.Usage("--retry-after %s is out of range: use more than 0 and up to 366 days, such as 2m", r.After)
+	case o.once.rerun:
+		exit.Ignored(cmd, "with --rerun, which makes one extra attempt at once", "retry-after")
+	case f.Changed("once"):
+		return exit.Usage("--retry-after does not work with --once, because a late try could run after a newer key: omit the flag, and let the command itself try again")
+	case !o.once.isJob():
+		return exit.Usage("--retry-after pauses between the tries of a scheduled job, but --schedule or --every is missing")
+	case !f.Changed("attempts") && !f.Changed("wait"):
+		return exit.Usage("--retry-after needs a limit: add --attempts or --wait, as in: --attempts 5")
+	default:
+		o.once.run = append(o.once.run, env.Open(new(conch.Mutex)).Retrying(&r.Retry))
+		r.stays = !o.try
+	}
+	return nil
+}
+
+// checkInput limits a start to one try if that try could use up the command's input. A second try would
+// read nothing, and might count as a success.
+func (o *lockOptions) checkInput(words []string) {
+	if !o.retry.stays {
+		return
+	}
+	isSubstituted := func(word string) bool { // as in <(...)
+		return !o.shell && (strings.Contains(word, "/dev/fd/") || strings.Contains(word, "/proc/self/fd/"))
+	}
+	if slices.ContainsFunc(words, isSubstituted) || hasData(os.Stdin) {
+		o.retry.stays = false
+		o.say("the command's input cannot be read twice, so this start makes only one try. To allow more, put any pipe or redirection inside -c, and add <" + os.DevNull)
+	}
+}
+
+// hasData reports whether f is a file or a pipe that may have something to read.
+func hasData(f *os.File) bool {
+	switch info, err := f.Stat(); {
+	case err != nil, info.Mode()&os.ModeCharDevice != 0:
+		return false
+	case info.Mode().IsRegular():
+		return info.Size() > 0
+	}
+	return !isSpentPipe(f)
+}
+
+// acquireWhenDue is like acquire, but waits for the end of the pause after a failure. It holds no
+// lock meanwhile.
+func (o *lockOptions) acquireWhenDue(ctx context.Context, from conch.Locks, name string) (*held, error) {
+	if o.try || o.wait > 0 {
+		o.retry.Deadline = o.began.Add(o.wait)
+	}
+	for {
+		hold, err := o.acquire(ctx, from, name)
+		early, ok := errors.AsType[*memo.TooEarly](err)
+		if !ok {
+			return hold, err
+		}
+		if exit.JSON(o.cmd) || show.IsTerminal(o.terminal()) { // Cron would mail the text.
+			o.tell(show.Event{Kind: "retry", Lock: name, Key: early.Key, Message: fmt.Sprintf("lock %q: %v", name, early)})
+		}
+		if !backoff.Sleep(ctx, early.Wait) {
+			return nil, err
+		}
+	}
+}
+
+// triesAgain reports whether the start competes again after a run.
+func (o *lockOptions) triesAgain(ctx context.Context, r command.Result, unlocked error) bool {
+	switch {
+	case !o.retry.stays, r.Err != nil, r.Lost, unlocked != nil, o.peerGone:
+		return false
+	case r.Told, r.Ours, exit.Told(ctx), ctx.Err() != nil:
+		return false
+	}
+	return exitCode(r) != 0
+}
+
+// afterFailure ends a start whose own run has failed, and that cannot run again. Only a success
+// elsewhere makes up for that failure.
+func (o *lockOptions) afterFailure(ctx context.Context, from conch.Locks, name string, own command.Result, err error) error {
+	ended := o.without(ctx, from, name, err)
+	if errors.Is(err, conch.ErrDone) || ctx.Err() != nil {
+		return ended
+	}
+	return exit.With(exitCode(own), fmt.Errorf("%s. On this machine, %s", show.Text(exit.Unprefixed(err).Error()), howEnded(own)))
+}
