@@ -12,7 +12,14 @@ import (
 )
 
 // shell returns the arguments with which the user's shell runs a line.
-func shell(line string) []string { return []string{cmp.Or(os.Getenv("SHELL"), "/bin/sh"), "-c", line} }
+// sudo and systemd set $SHELL to the login shell, which for a service's account only refuses logins.
+func shell(line string) []string {
+	program := os.Getenv("SHELL")
+	if program == "" || slices.Contains([]string{"nologin", "false", "true"}, filepath.Base(program)) {
+		program = "/bin/sh"
+	}
+	return []string{program, "-c", line}
+}
 
 // resolve sets the path of the program.
 func (c *Command) resolve() (err error) {
