@@ -20,6 +20,7 @@ import (
 func Lead() *cobra.Command {
 	o := lockOptions{codeNotAcquired: exit.NotAcquired, codeLost: exit.Lost, service: true}
 	var note string
+	var checks healthFlags
 	cmd := &cobra.Command{
 		Use:     "lead NAME [flags] -- CMD [ARGS...]",
 		Aliases: []string{"elect"},
@@ -33,16 +34,20 @@ func Lead() *cobra.Command {
 			"command can start a daemon.\n\n" +
 			"SIGHUP is passed to the command, so that it can reload. SIGTERM and SIGINT are passed on,\n" +
 			"too, and conch lead then exits with the code of the command.\n\n" +
+			"With --health-cmd, the leader checks its command, and ends it after three failed checks in a\n" +
+			"row. Check the command itself, not its database, or the lead rotates among all machines.\n\n" +
 			"If no peer answers at the start, conch lead waits " + peerStartTime.String() + " for one, and then exits with 69.",
 		Example: "  conch lead scheduler -- ./scheduler\n" +
+			"  conch lead app --health-cmd 'curl -fsS localhost:8080/health' -- ./app\n" +
 			"  conch leader scheduler",
 		Args: exit.ArgsUpTo(exit.Many, "a lock"),
-		RunE: func(cmd *cobra.Command, args []string) error { return runLead(cmd, &o, note, args) },
+		RunE: func(cmd *cobra.Command, args []string) error { return runLead(cmd, &o, note, checks, args) },
 	}
 	o.addJob(cmd)
+	checks.add(cmd)
 	cmd.Flags().StringVar(&note, "note", "", "text that conch leader shows while this machine leads, such as an address")
 	cmd.Flags().Lookup("command-only").Usage = "give up the lead when the command exits, and leave its background processes alone"
-	cmd.Annotations = map[string]string{exit.Everyday: "note shell label"}
+	cmd.Annotations = map[string]string{exit.Everyday: "note health-cmd shell label"}
 	return cmd
 }
 
@@ -64,8 +69,11 @@ func leadPause(pauses *backoff.Backoff, ran time.Duration) time.Duration {
 }
 
 // runLead leads whenever it can, until a signal comes.
-func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) error {
+func runLead(cmd *cobra.Command, o *lockOptions, note string, checks healthFlags, args []string) error {
 	exit.ListenAsService(cmd.Context())
+	if err := checks.check(cmd); err != nil {
+		return err
+	}
 	name, words, err := o.checkJob(cmd, args)
 	if err != nil {
 		return err
@@ -77,6 +85,7 @@ func runLead(cmd *cobra.Command, o *lockOptions, note string, args []string) err
 	if err != nil {
 		return err
 	}
+	job.health = checks
 	from, err := o.open(cmd, name)
 	if err != nil {
 		return err
@@ -138,6 +147,8 @@ func howEnded(r command.Result) string {
 	switch {
 	case r.Err != nil:
 		return "the command cannot be run: " + r.Err.Error()
+	case r.Aborted:
+		return "the command was unhealthy, and has ended"
 	case r.TimedOut:
 		return lastToRun(r) + " ran for longer than --max-time, " + afterMaxTime(r)
 	case r.Signal != 0:

@@ -87,6 +87,7 @@ func (c *Command) Run(ctx context.Context, hold Hold, env ...string) Result {
 		r.result.Code = killedCode
 	}
 	r.result.Told = r.result.Told || len(r.signals) > 0
+	r.result.TimedOut = r.result.TimedOut && !r.result.Aborted
 	return r.result
 }
 
@@ -145,6 +146,10 @@ func (r *runner) loop(ctx context.Context, exit <-chan uint32) {
 			r.exit(code)
 		case <-r.signals: // The console has sent it to the command, too.
 			r.result.Told = true
+		case <-r.spec.Abort:
+			if !r.result.TimedOut {
+				r.result.Aborted, r.timeUp = true, time.Now()
+			}
 		case <-ctxDone:
 			ctxDone, r.result.Told = nil, true
 		case <-holdDone:
@@ -168,8 +173,8 @@ func (r *runner) loop(ctx context.Context, exit <-chan uint32) {
 				r.result.Background = &left[0]
 			}
 		}
-		switch failed := r.spec.Service && !r.spec.CommandOnly && r.result.Code != 0; {
-		case r.result.Lost || r.unkept || r.result.TimedOut || ctx.Err() != nil || r.exited && (r.result.Told || failed):
+		switch unwanted := r.spec.endsBackground(r.result.Code); {
+		case r.result.Lost || r.unkept || r.result.TimedOut || ctx.Err() != nil || r.exited && (r.result.Told || unwanted):
 			if !r.kill(now) {
 				return
 			}

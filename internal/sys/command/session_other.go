@@ -2,7 +2,15 @@
 
 package command
 
-import "os"
+import (
+	"os"
+	"syscall"
+)
+
+// checkerAttributes leave a checker our console. Without one, Windows would open a window for each check.
+func checkerAttributes() *syscall.SysProcAttr { return nil }
+
+func ownProgram() (string, error) { return os.Executable() }
 
 // HasLeftSession reports false, because processes have no sessions here.
 func HasLeftSession(int) bool { return false }

@@ -4,9 +4,13 @@ package command
 
 import (
 	"os"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
+
+// checkerAttributes keep the terminal and its signals away from a checker.
+func checkerAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
 // HasLeftSession reports whether this process is known to be in another session than a runner.
 func HasLeftSession(runner int) bool {

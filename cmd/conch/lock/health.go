@@ -1,0 +1,171 @@
+package lock
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/internal/sys/command"
+)
+
+// unhealthyAfter is how many checks in a row must fail.
+const unhealthyAfter = 3
+
+// healthFlags say how conch lead finds out that its command no longer works.
+type healthFlags struct {
+	line                  string // empty if there are no checks
+	interval, startPeriod time.Duration
+}
+
+func (h *healthFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&h.line, "health-cmd", "", "give up the lead when this shell `command` fails three times in a row")
+	f.DurationVar(&h.interval, "health-interval", 30*time.Second, "pause between health checks, and the time limit of each")
+	f.DurationVar(&h.startPeriod, "health-start-period", 5*time.Minute, "longest time for a start or reload, in which checks may fail")
+}
+
+func (h *healthFlags) check(cmd *cobra.Command) error {
+	const example = "--health-cmd 'curl -fsS localhost:8080/health'"
+	f := cmd.Flags()
+	if !f.Changed("health-cmd") {
+		if f.Changed("health-interval") || f.Changed("health-start-period") {
+			return exit.Usage("--health-interval and --health-start-period need a check, such as %s", example)
+		}
+		return nil
+	}
+	switch line := strings.TrimSpace(h.line); {
+	case line == "" || strings.HasPrefix(line, "-"):
+		return exit.Usage("--health-cmd needs a command in quotes, as in: %s", example)
+	case cmd.ArgsLenAtDash() > 1:
+		return exit.Usage("%q is neither a flag nor the lock: put the whole check in quotes, as in: %s", f.Arg(1), example)
+	case h.interval < time.Second:
+		return exit.Usage("--health-interval %s is too short: use at least 1s", h.interval)
+	case h.startPeriod < 0:
+		return exit.Usage("--health-start-period %s is negative: use the longest time that the command needs to start, such as 5m", h.startPeriod)
+	}
+	if err := (command.Check{Line: h.line}).Validate(); err != nil {
+		return exit.Usage("--health-cmd needs a line that the system's shell can run: %w", err)
+	}
+	return nil
+}
+
+// health is what the checks have shown of a command. Its methods read no clock.
+type health struct {
+	countFrom time.Time // the end of the start period; zero once a check has passed
+	failures  int       // in a row
+}
+
+// after returns the health after a check that began at the given time.
+func (h health) after(r command.CheckResult, began time.Time) health {
+	switch {
+	case r == command.CheckResult{}:
+		return health{}
+	case r.Unknown != "":
+		h.failures = 0
+	case !began.Before(h.countFrom):
+		h.failures++
+	}
+	return h
+}
+
+// reloaded begins a new start period, but only if a check has passed since the last one began. Otherwise
+// regular reloads would protect a command that hangs for ever.
+func (h health) reloaded(periodEnd time.Time) health {
+	if h.countFrom.IsZero() {
+		return health{countFrom: periodEnd}
+	}
+	return h
+}
+
+// monitor checks one run of a leader's command.
+type monitor struct {
+	healthFlags
+	run      func(context.Context, command.Check) (command.CheckResult, error)
+	stopping func() bool  // reports whether the command was told to stop
+	reloaded *atomic.Bool // set at each reload, and cleared by the monitor
+	warn     func(string)
+}
+
+// await checks the command until it is unhealthy, and returns how the last check has failed. It returns ""
+// if the checks end for another reason.
+func (m monitor) await(ctx context.Context) (failure string) {
+	state, warned := health{countFrom: time.Now().Add(m.startPeriod)}, ""
+	noteReload := func() {
+		if m.reloaded.Swap(false) {
+			state = state.reloaded(time.Now().Add(m.startPeriod))
+		}
+	}
+	for backoff.Sleep(ctx, m.interval) && !m.stopping() {
+		noteReload()
+		began := time.Now()
+		r, err := m.run(ctx, command.Check{Line: m.line, Timeout: m.interval})
+		switch {
+		case ctx.Err() != nil || m.stopping(): // A service fails its checks while it finishes its tasks.
+			return ""
+		case err != nil:
+			m.warn(withoutChecks(err))
+			return ""
+		case r.Unknown != "" && r.Unknown != warned:
+			m.warn("--health-cmd: " + r.Unknown + "; the command's health is unknown, and it keeps the lead")
+		}
+		state, warned = state.after(r, began), r.Unknown
+		noteReload() // A check that began before a reload must not end the new start period.
+		switch {
+		case state.failures < unhealthyAfter:
+		case r.TimedOut:
+			return fmt.Sprintf("took longer than --health-interval %s", m.interval)
+		default:
+			return fmt.Sprintf("exited with %d", r.Code)
+		}
+	}
+	return ""
+}
+
+func withoutChecks(err error) string {
+	return fmt.Sprintf("the command runs without health checks until its next start: %v", err)
+}
+
+// watchHealth checks the command until the hold ends or stop is called, and has an unhealthy command ended.
+// Call it before the command starts. Asked is set when the command gets the signal of --on-ask.
+func (j *lockJob) watchHealth(ctx context.Context, hold *held, asked *atomic.Bool) (stop func()) {
+	if j.health.line == "" {
+		return func() {}
+	}
+	checker, err := command.StartChecker([]string{checkerCommand}, lockEnv+"="+hold.Lock(), fmt.Sprintf("%s=%d", tokenEnv, hold.Token()))
+	if err != nil {
+		j.options.say(withoutChecks(err))
+		return func() {}
+	}
+	m := monitor{
+		healthFlags: j.health, run: checker.Run, reloaded: &j.reloaded,
+		stopping: func() bool { return exit.Told(ctx) || asked.Load() },
+		warn: func(text string) { // A log that blocks may be why the command hangs.
+			_ = briefly(func() error { j.options.say(text); return nil })
+		},
+	}
+	running, cancel := context.WithCancel(hold.Context())
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer checker.Close()
+		failure := m.await(running)
+		if failure == "" {
+			return
+		}
+		select {
+		case j.abort <- struct{}{}:
+			m.warn(fmt.Sprintf("ending the command, because %d health checks in a row have failed; the last one %s", unhealthyAfter, failure))
+		case <-running.Done():
+		}
+	})
+	return func() {
+		cancel()
+		watching.Wait()
+	}
+}

@@ -1,0 +1,40 @@
+//go:build !windows
+
+package command
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+)
+
+// Pipe is like os.Pipe, but on no system does a command inherit an end that it was not given.
+func Pipe() (r, w *os.File, err error) { return os.Pipe() }
+
+// systemShell ignores $SHELL, so that a check means the same at a terminal and in a service.
+func systemShell(line string) Spec { return Spec{Args: []string{"/bin/sh", "-c", line}} }
+
+// Validate returns an error if there is no shell, or if the shell cannot parse the line. It does not run
+// the check, and must not be called during a [Command.Run].
+func (c Check) Validate() error {
+	said, err := exec.Command("/bin/sh", "-n", "-c", c.Line).CombinedOutput()
+	if first, _, _ := strings.Cut(string(said), "\n"); err != nil && first != "" {
+		return errors.New(first)
+	}
+	return err
+}
+
+// meansNotRun reports whether an exit code is the shell's for a program that it could not start.
+func meansNotRun(code int) bool { return code == 126 || code == 127 }
+
+// missingProgram returns the first word of a line if that is a plain name which the shell cannot find.
+func missingProgram(ctx context.Context, line string) string {
+	first := regexp.MustCompile(`^\s*([\w./+-]+)(\s+[^\s(]|\s*$|[|;&])`).FindStringSubmatch(line)
+	if first == nil || exec.CommandContext(ctx, "/bin/sh", "-c", `command -v "$0"`, first[1]).Run() == nil {
+		return ""
+	}
+	return first[1]
+}
