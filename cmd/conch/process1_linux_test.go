@@ -6,25 +6,32 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // startProcess1 runs conch lock with a shell script as process 1 of a container. It returns when
 // the script has printed a line. The pipe is the script's stdin.
 func startProcess1(t *testing.T, script string) (*exec.Cmd, io.Closer) {
 	t.Helper()
+	return startAsProcess1(t, "lock", "x", "--", "sh", "-c", script)
+}
+
+func startAsProcess1(t *testing.T, args ...string) (*exec.Cmd, io.Closer) {
+	t.Helper()
 	unshare := []string{"--pid", "--fork", "--kill-child", "--mount-proc"}
 	if out, err := exec.Command("unshare", append(unshare, "true")...).CombinedOutput(); err != nil {
 		t.Skipf("cannot create a PID namespace: %v: %s", err, out)
 	}
 	_, addr := conchtest.Alone(t)
-	box := exec.CommandContext(t.Context(), "unshare", append(unshare, "setsid", os.Args[0], "lock", "x", "--addr", addr, "--", "sh", "-c", script)...)
-	box.Stderr = os.Stderr
+	box := exec.CommandContext(t.Context(), "unshare", slices.Concat(unshare, []string{"setsid", os.Args[0]}, args)...)
+	box.Stderr, box.Env = os.Stderr, append(os.Environ(), "CONCH_ADDR="+addr)
 	stdin, err := box.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -72,6 +79,30 @@ func TestProcess1IgnoresOtherOrphans(t *testing.T) {
 	}
 	stdin.Close()
 	expectExit(t, box, 7)
+}
+
+// An unhealthy service is started again. Process 1 adopts the checker, which is still no part of the
+// service, and does not cut a long stop short.
+func TestProcess1ChecksHealth(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	healthy, ran := t.TempDir()+"/healthy", t.TempDir()+"/ran"
+	script := `mkdir "$1" 2>/dev/null && exec sleep 1000; trap 'rm "$0"; sleep 5 && exit 7' TERM; touch "$0"; echo again; while :; do sleep 0.1; done`
+	box, _ := startAsProcess1(t, "lead", "x", "--health-cmd", "test -e "+healthy, "--health-interval", "1s", "--health-start-period", "0s", "--", "sh", "-c", script, healthy, ran)
+	if err := syscall.Kill(process1(t, box), syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	expectExit(t, box, 7)
+}
+
+// Without --health-cmd, the container has only process 1, conch lead, its keeper and the command.
+func TestProcess1WithoutChecker(t *testing.T) {
+	t.Parallel()
+	box, _ := startAsProcess1(t, "lead", "x", "--", "sh", "-c", `set -- /proc/[0-9]*; trap "exit $#" TERM; echo inside; while :; do sleep 0.1; done`)
+	if err := syscall.Kill(process1(t, box), syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	expectExit(t, box, 4)
 }
 
 // Signals reach the command, and the job waits for the command's own orphans, however they hide.
