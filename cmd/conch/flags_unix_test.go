@@ -158,6 +158,8 @@ var flagCases = []flagCase{
 	{commands: "lock x|hold x", args: "--max-time -1s", refused: "max-time"},
 	{commands: "lock x|hold x", args: "--program report", warned: "program"},
 	{commands: "lock x|hold x", args: "--force", refused: "force"},
+	{commands: "lock x", args: "--keep-output", warned: "keep-output"},
+	{commands: "lock x", args: "--retry-after 1m", refused: "retry-after"},
 	{commands: "lock x|hold x", args: "--attempts 2", refused: "attempts"},
 	{commands: "lock x|hold x", args: "--rerun --shared", refused: "rerun"},
 	{commands: "lock never|hold never", args: "--rerun --attempts 2 --program report", warned: "attempts program", code: exit.NotAcquired},

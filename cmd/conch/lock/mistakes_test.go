@@ -18,6 +18,7 @@ func TestMistakes(t *testing.T) {
 		{"conch hold takes a crash for a success", "TestHoldOnce", "runHold", "hold, in.done", "hold, true"},
 		{"a deployment goes on without its paused migration", "TestPausedStart", "lockOptions.without", `o.once.once != ""`, "false"},
 		{"a command that has run gives its attempt back", "TestAttempts", "onceFlags.record", "case r.Err != nil:", "case r.Err != nil, r.Code == 1:"},
+		{"a second try runs on used input", "TestRetryNeedsEmptyInput", "lockOptions.checkInput", "o.retry.stays = false", ""},
 		{"conch lock ignores --attempts", "TestAttempts", "onceFlags.check", "WithAttempts(o.attempts)", "WithAttempts(conch.MaxAttempts)"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")

@@ -38,6 +38,11 @@ func TestMistakes(t *testing.T) {
 		{"the count of an earlier release is for no zone", "Attempts", "sameCount", `a.GetKey() == "" || `, ""},
 		{"a restore drops a pause", "Restore", "Memo.restorePauses", "m.kept.Pause = p", ""},
 		{"an early start counts for the previous time", "EarlyStart", "../period/Schedule.For", "t = t.Add(Early)", ""},
+		{"a success keeps the output", "DetailsOfFailuresAge", "Memo.ageFailures", `= "",`, "= latest.GetOutput(),"},
+		{"a failure outgrows the room of an earlier release", "DetailsTakeNoRoom", "Memo.Fail", "m.size()", "MaxSize"},
+		{"a missing program uses an attempt", "FailStart", "Memo.FailStart", "(s.At), true", "(s.At), false"},
+		{"a missing program hides an unfinished run", "FailStart", "Memo.FailStart", " || m.kept.GetBegun() != nil", ""},
+		{"a retry brings a removed job back", "RetryEnds", "Retry.Check", "case !listed:", "case !listed && false:"},
 		{"a run that hangs is never overdue", "States", "timetable.fill", "t.after(j.Running)", "t.At(t.now).Next()"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")

@@ -39,6 +39,10 @@
 // crash, outages outlast the lease and runs fail. A start that meets no fault must leave its period done, and
 // a stored success is never repeated. TestSingleStartsLoseRuns has the same faults and one start.
 //
+// TestRetriesOutlastAnOutage starts a job with --attempts and --retry-after while its database is away, beside
+// crashes, outages, pauses and clients that ignore the flag. No key gets more runs than its limit, and none runs
+// after a stored success. Without another disturbance, an outage that is shorter than all pauses costs no period.
+//
 // The seed decides the cluster, the programs and the faults. It does not decide the order in which
 // goroutines run, so repeating a failure may take several runs of its seed:
 //

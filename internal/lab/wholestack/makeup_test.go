@@ -43,12 +43,8 @@ func playMakeup(t *testing.T, starts, runs int, outcome string) {
 		required = append(required, "killed run", "success that was not stored")
 	}
 	playSeeds(t, seeds(runs), func(t *testing.T, seed uint64) (*run, func()) {
-		r := &run{journal: newJournal(), seed: seed, rng: rand.New(rand.NewPCG(seed, 1)), names: []string{"a", "b", "c"}, tracer: newTracer()}
-		r.holds, r.cluster = newHolds(r.journal), holdkind.Lease.Cluster(t, len(r.names))
-		r.world = env.Open(r.cluster)
-		r.world.Delay(time.Millisecond, 16*time.Millisecond)
-		m := &makeupRun{run: r, starts: starts, machines: make(map[string]uptime)}
-		return r, func() { m.play(longtest.Pick(3, 12, 100)) }
+		m := newMakeupRun(t, seed, starts)
+		return m.run, func() { m.play(longtest.Pick(3, 12, 100)) }
 	}, required)
 }
 
@@ -62,6 +58,14 @@ type makeupRun struct {
 	faulty       []string // machines
 	databaseDown bool
 	changed      time.Time // when a fault last began or ended
+}
+
+func newMakeupRun(t *testing.T, seed uint64, starts int) *makeupRun {
+	r := &run{journal: newJournal(), seed: seed, rng: rand.New(rand.NewPCG(seed, 1)), names: []string{"a", "b", "c"}, tracer: newTracer()}
+	r.holds, r.cluster = newHolds(r.journal), holdkind.Lease.Cluster(t, len(r.names))
+	r.world = env.Open(r.cluster)
+	r.world.Delay(time.Millisecond, 16*time.Millisecond)
+	return &makeupRun{run: r, starts: starts, machines: make(map[string]uptime)}
 }
 
 // uptime is the time between a machine's boot and its crash.

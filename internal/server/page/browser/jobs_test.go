@@ -169,3 +169,18 @@ func TestLimitedCredential(t *testing.T) {
 	o.wait(`!document.querySelector("#runs tbody tr, #durations g, #job code") && !document.body.innerText.includes("No job has this name")`)
 	o.picture("denied.png")
 }
+
+// The list has the cause of a failure, and the job's page has its last lines, as text.
+func TestOutputOfFailedJob(t *testing.T) {
+	t.Parallel()
+	o := withPast(t, 8)
+	output := "Traceback (most recent call last):\n  File \"/srv/" + strings.Repeat("shop/", 30) + "export.py\", line 12, in <module>\n" +
+		"    print(\"<img id=markup src=x>\", row[\"customer\"])\nKeyError: 'customer'"
+	o.shell(`for try in 1 2; do ! conch lock customers --once 2027-01 --label web1 --keep-output -- sh -c 'echo "$0" >&2; exit 1' "$1"; done`, output)
+	o.says("#jobs", "KeyError: 'customer'")
+	o.wait(`!document.querySelector("#markup")`)
+	o.fits("jobs-cause")
+	o.click("[data-job=customers]")
+	o.wait(fmt.Sprintf(`document.querySelector("#job pre")?.textContent == %q && !document.querySelector("#markup")`, output))
+	o.fits("history-output")
+}

@@ -1,0 +1,76 @@
+//go:build unix
+
+package lock
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+func TestFailedJobSaysWhy(t *testing.T) {
+	t.Parallel()
+	const fail = " --label web2 -c -- echo data; echo no paper >&2; exit 3"
+	follow(t,
+		step{"lock x --once 1" + fail, 3, "data", "no paper"},
+		step{"jobs --check", exit.False, "failed", "(exit code 3)"},
+		step{"lock x --once 1 --keep-output" + fail, 3, "data", "no paper"},
+		step{"jobs --check", exit.False, "failed", `(exit code 3: the command said "no paper")`},
+		step{"jobs x --runs", exit.OK, "on web2, ends with:\n  | no paper\n", ""},
+		step{"jobs x --runs --json", exit.OK, `"output": "no paper"`, ""},
+	)
+}
+
+func TestMissingProgramFailsJob(t *testing.T) {
+	t.Parallel()
+	longtest.Skip(t)
+	follow(t,
+		step{"lock x --once 1 --attempts 1 -- ./missing.sh", 127, "", "not found"},
+		step{"lock x --once 2 --rerun -- ./mistyped.sh", 127, "", "not found"},
+		step{"jobs --check", exit.False, "failed", "(exit code 127: the command cannot be run: ./missing.sh: not found)"},
+		step{"lock x --once 1 --attempts 1 -- echo ran", exit.OK, "ran", ""},
+		step{"lock x --once 2 -- ./failure.go", 126, "", "permission denied"},
+		step{"jobs --check", exit.False, "failed", "./failure.go: permission denied"},
+	)
+}
+
+// A second try would get only what the first has left of the input.
+func TestRetryNeedsEmptyInput(t *testing.T) {
+	t.Parallel()
+	longtest.Skip(t)
+	_, addr := conchtest.Alone(t)
+	file := filepath.Join(t.TempDir(), "data")
+	if err := os.WriteFile(file, []byte("row\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for job, tries := range map[string]int{"null": 2, "cron": 2, "pipe": 1, "open": 1, "file": 1, "substituted": 1} {
+		cmd := child.Self("lock", job, "--addr", addr, "--schedule", "@yearly", "--attempts", "2", "--retry-after", "1ms", "--", "sh", "-c", "echo try; exit 3")
+		var err error
+		switch job {
+		case "cron":
+			cmd.Stdin = strings.NewReader("")
+		case "pipe":
+			cmd.Stdin = strings.NewReader("row\n")
+		case "open":
+			_, err = cmd.StdinPipe()
+		case "file":
+			cmd.Stdin, err = os.Open(file)
+		case "substituted":
+			cmd.Args = append(cmd.Args, "/dev/fd/63")
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := child.Start(t, cmd)
+		p.Exits(3)
+		if warned := strings.Contains(p.Err.String(), "only one try"); strings.Count(p.Out.String(), "try") != tries || warned != (tries == 1) {
+			t.Errorf("%s: want %d tries, got %q", job, tries, p.Printed())
+		}
+	}
+}
