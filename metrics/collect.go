@@ -25,7 +25,7 @@ var (
 
 	storeUsed  = prometheus.NewDesc("conch_store_used_bytes", "How much of this voter's store the notes and job records take.", nil, nil)
 	storeLimit = prometheus.NewDesc("conch_store_limit_bytes", "How much this voter's store can take.", nil, nil)
-	storeFault = prometheus.NewDesc("conch_store_trouble", "1 if this voter's store is blank, its disk is failing, or its disk is low on room, else 0.", []string{"kind"}, nil)
+	storeFault = prometheus.NewDesc("conch_store_trouble", "1 if this voter's store is blank, its disk is failing or low on room, or its state file was moved or deleted, else 0.", []string{"kind"}, nil)
 )
 
 // counted are the collectors of what Observe counts.
@@ -91,6 +91,8 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 		gauge(storeLimit, float64(s.Store.Limit))
 		gauge(storeFault, number(s.Store.Blank), "blank")
 		gauge(storeFault, number(s.Store.DiskLow), "disk_low")
+		gauge(storeFault, number(s.Store.WarningKind == view.ProblemStateMoved), "moved")
+		gauge(storeFault, number(s.Store.WarningKind == view.ProblemStateDeleted), "deleted")
 		gauge(reserved, float64(s.Reservations))
 		for _, metric := range slices.Concat(m.reserved.collect(peer, s.Reservations, m.limit), m.jobs.collect(peer, m.limit)) {
 			to <- metric

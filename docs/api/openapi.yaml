@@ -1393,6 +1393,23 @@ components:
           type: array
           items:
             type: string
+        problems:
+          description: "the same warnings, with their kinds and subjects; empty if the peer runs an earlier release"
+          type: array
+          items:
+            $ref: "#/components/schemas/Problem"
+    Problem:
+      type: object
+      description: "Problem is a warning. Its kind and subject stay the same for as long as the fault lasts."
+      properties:
+        kind:
+          description: "such as voter_absent or disk_failing; later releases may add more"
+          type: string
+        subject:
+          description: "a member, the two members of a link, or empty for the whole cluster"
+          type: string
+        text:
+          type: string
     Voter:
       type: object
       description: "Voter says whether a voter can vote."
@@ -1434,6 +1451,9 @@ components:
           type: boolean
         warning:
           description: "what an operator should know, if anything"
+          type: string
+        warningKind:
+          description: "as in Problem; empty if the peer runs an earlier release"
           type: string
     Peer:
       type: object
@@ -2278,6 +2298,9 @@ components:
         peer:
           type: string
         text:
+          type: string
+        kind:
+          description: "as in Problem; empty if the voter, or the peer that is asked, runs an earlier release"
           type: string
     Lock:
       type: object

@@ -1,6 +1,7 @@
 package apitest
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -34,6 +35,27 @@ func TestIdleDisksFailAndRecover(t *testing.T) {
 				if stop := s.CanStop(); !s.Health.Ready || stop.Safe != (!fails || affected) {
 					t.Errorf("fault %q: %s is %s, and says %+v", fault, name, s.Health, stop)
 				}
+			}
+		}
+	})
+}
+
+// The kinds of warning cross the links between the peers, and reach a client.
+func TestAllWarningsAboutADiskAreOneProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := conchtest.NewInvited(t, 3)
+		<-time.After(time.Minute)
+		env.Open(c).SetDiskFault("c", virtual.ReadOnly)
+		for name, own := range map[string]view.ProblemKind{"a": "", "c": view.ProblemDiskFailing} {
+			<-time.After(time.Minute)
+			s, statusErr := c.Client(name).Status(t.Context())
+			v, lookErr := c.Client(name).Look(t.Context(), "")
+			if err := errors.Join(statusErr, lookErr); err != nil {
+				t.Fatal(err)
+			}
+			got := s.Problems(&v)
+			if len(got) != 2 || got[0].ID() != "disk_failing c" || got[1].ID() != got[0].ID() || s.Store.WarningKind != own {
+				t.Errorf("%s reports %+v, and of its own store %+v", name, got, s.Store)
 			}
 		}
 	})

@@ -223,6 +223,22 @@ groups:
           summary: The peer at {{ $labels.instance }} cannot write to its disk.
           description: Jobs do not run unless a majority of the voters can. Make room on the disk, repair it, or replace the machine. conch status shows the commands.
 
+      - alert: ConchStateDeleted
+        expr: conch_store_trouble{kind="deleted"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The state file of the voter at {{ $labels.instance }} was deleted, moved to another disk, or replaced by a copy.
+          description: Do not stop this peer yet, and never start it with a copy. conch status shows the steps.
+
+      - alert: ConchStateMoved
+        expr: conch_store_trouble{kind="moved"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The state directory of the voter at {{ $labels.instance }} was renamed.
+          description: Rename it back, or restart the peer with the new path.
+
       - alert: ConchStoreBlank
         expr: conch_store_trouble{kind="blank"} == 1
         for: 5m

@@ -342,6 +342,22 @@ tests:
           - {labels: '{alertname="ConchDiskFailing", job="conch", instance="b", kind="failing"}', value: 1}
           - {labels: '{alertname="ConchStoreBlank", job="conch", instance="c", kind="blank"}', value: 1}
 
+  - name: a deleted state file is urgent, and a renamed directory leaves time for a restart
+    interval: 1m
+    input_series:
+      - {series: 'conch_ready{job="conch", instance="a"}', values: 1x30}
+      - {series: 'conch_store_trouble{job="conch", instance="a", kind="deleted"}', values: 1x10 0x20}
+      - {series: 'conch_store_trouble{job="conch", instance="b", kind="moved"}', values: 1x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="ConchStateDeleted", job="conch", instance="a", kind="deleted"}', value: 1}
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="ConchStateMoved", job="conch", instance="b", kind="moved"}', value: 1}
+
   - name: two certificates end in a week, and a has replaced its own
     interval: 1m
     input_series:

@@ -51,6 +51,8 @@ func faults() map[string][]series {
 		"ConchStoreNearlyFull":   {{"conch_store_used_bytes", a, "10", "90"}, {"conch_store_limit_bytes", a, "100", "100"}},
 		"ConchDiskNearlyFull":    {{"conch_store_trouble", a + `, kind="disk_low"`, "0", "1"}},
 		"ConchDiskFailing":       {{"conch_store_trouble", a + `, kind="failing"`, "0", "1"}},
+		"ConchStateDeleted":      {{"conch_store_trouble", a + `, kind="deleted"`, "0", "1"}},
+		"ConchStateMoved":        {{"conch_store_trouble", a + `, kind="moved"`, "0", "1"}},
 		"ConchStoreBlank":        {{"conch_store_trouble", a + `, kind="blank"`, "0", "1"}},
 		"ConchCertificateEnding": {{"conch_certificate_end_timestamp_seconds", a + `, peer="a"`, "31536000", "604800"}},
 	}

@@ -22,10 +22,7 @@ func Status(out io.Writer, s *conch.Status, v *view.View) error {
 		algorithm = " " + s.Algorithm
 	}
 	fmt.Fprintf(out, "peer %s of cluster %s, running%s for %s\n", s.Name, s.Cluster, algorithm, Age(v.At.Sub(s.Since)))
-	health(out, s)
-	for _, w := range v.Warnings {
-		fmt.Fprintf(out, "WARNING: %s\n", w)
-	}
+	health(out, s, v)
 	fmt.Fprintln(out)
 	if err := peersInBrief(out, s, v.At); err != nil {
 		return err
@@ -39,58 +36,21 @@ func Status(out io.Writer, s *conch.Status, v *view.View) error {
 	return nil
 }
 
-// health writes whether a peer is ready, and warns of the voters that do not vote.
-func health(out io.Writer, s *conch.Status) {
-	h := s.Health
+// health writes whether a peer is ready, and all warnings.
+func health(out io.Writer, s *conch.Status, v *view.View) {
+	h, problems := s.Health, s.Problems(v)
 	if !h.Ready {
 		fmt.Fprintf(out, "NOT READY: %s\n", h.Reason)
+		problems = problems[1:] // The first one says the same.
 	}
-	if !h.Ready && !h.Majority { // The reason names all voters that are missing.
-		if h.Local {
-			fmt.Fprintf(out, "this is %s\n", h.Summary())
-		}
-		warnings(out, h)
-		return
+	switch {
+	case h.Ready || h.Majority:
+		fmt.Fprintf(out, "locks can be acquired: %s\n", s.Summary())
+	case h.Local:
+		fmt.Fprintf(out, "this is %s\n", h.Summary())
 	}
-	fmt.Fprintf(out, "locks can be acquired: %s\n", s.Summary())
-	for _, text := range missingVotes(s) {
-		fmt.Fprintf(out, "WARNING: %s\n", text)
-	}
-	warnings(out, h)
-}
-
-// missingVotes says which of the other voters do not vote, and why.
-func missingVotes(s *conch.Status) (texts []string) {
-	for _, v := range s.Health.Voters {
-		switch {
-		case v.Votes || v.Name == s.Name:
-		case v.State == view.MemberDown:
-			texts = append(texts, fmt.Sprintf("voter %s is down: %s", v.Name, cmp.Or(v.Reason, "it is not connected")))
-		default:
-			texts = append(texts, fmt.Sprintf("voter %s does not vote: %s", v.Name, v.Reason))
-		}
-	}
-	return texts
-}
-
-// Alarms returns what Status marks with NOT READY or WARNING.
-func Alarms(s *conch.Status, v *view.View) (alarms []string) {
-	if !s.Health.Ready {
-		alarms = append(alarms, fmt.Sprintf("peer %s is not ready: %s", s.Name, s.Health.Reason))
-	}
-	if s.Health.Majority {
-		alarms = append(alarms, missingVotes(s)...)
-	}
-	alarms = append(alarms, s.Health.Warnings...)
-	for _, w := range v.Warnings {
-		alarms = append(alarms, w.String())
-	}
-	return alarms
-}
-
-func warnings(out io.Writer, h view.Health) {
-	for _, warning := range h.Warnings {
-		fmt.Fprintf(out, "WARNING: %s\n", warning)
+	for _, p := range problems {
+		fmt.Fprintf(out, "WARNING: %s\n", p.Text)
 	}
 }
 

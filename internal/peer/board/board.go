@@ -24,7 +24,8 @@ type Report struct {
 	More     int              // locks that are held or wanted at the peer, and not listed
 	Reserved node.Reserved
 	// Warning is that of the peer's store, in a report of all locks.
-	Warning string
+	Warning     string
+	WarningKind view.ProblemKind
 	// Guests are, in a voter's report, the peers without a vote that may hold or want the
 	// lock, sorted by name.
 	Guests []node.PeerStatus

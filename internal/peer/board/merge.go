@@ -67,7 +67,7 @@ func inUse(l *view.Lock) bool { return l.Holder != nil || len(l.Waiters) > 0 || 
 func warnings(reports []report) (list []view.Warning) {
 	for _, r := range reports {
 		if r.Warning != "" && !r.silent {
-			list = append(list, view.Warning{Peer: string(r.peer), Text: r.Warning})
+			list = append(list, view.Warning{Peer: string(r.peer), Text: r.Warning, Kind: r.WarningKind})
 		}
 	}
 	slices.SortFunc(list, func(a, b view.Warning) int { return cmp.Compare(a.Peer, b.Peer) })

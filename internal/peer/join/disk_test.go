@@ -3,6 +3,7 @@ package join_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"os"
@@ -162,4 +163,37 @@ func TestOldCopyOfADirectoryStops(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+}
+
+// Storing a secret would stop or freeze b, whose vote all locks need.
+func TestNoNewSecretWhileTooFewVotersCanStore(t *testing.T) {
+	for _, fault := range []virtual.DiskFault{virtual.Hung, virtual.ReadOnly, virtual.NoSpace} {
+		inWorld(t, func(t *testing.T, w *world) {
+			w.start(w.found("a"), "b")
+			w.pass(time.Minute)
+			ctx, a := t.Context(), w.peers["a"]
+			hold := must(a.Mutex("x").Lock(ctx))
+			w.SetDiskFault("b", fault)
+			if err := hold.SetNote(ctx, []byte("reveals the fault")); err == nil {
+				t.Errorf("%s: the note was stored", fault)
+			}
+			w.pass(5 * time.Second)
+			_, invitation := a.Invite(ctx, conch.Invite{}, by())
+			_, credential := a.InviteClient(ctx, "worker", by())
+			for _, err := range []error{invitation, credential} {
+				if !errors.Is(err, conch.ErrRefusedChange) || !strings.Contains(err.Error(), "b cannot write to disk") {
+					t.Errorf("%s: got %v, want a refusal that names the disk", fault, err)
+				}
+			}
+			w.pass(time.Minute)
+			if err := hold.Unlock(); err != nil {
+				t.Errorf("%s: %v", fault, err)
+			}
+			w.SetDiskFault("b", virtual.NoFault)
+			w.pass(time.Minute)
+			if _, err := a.Invite(ctx, conch.Invite{}, by()); err != nil {
+				t.Errorf("%s: after the repair: %v", fault, err)
+			}
+		})
+	}
 }

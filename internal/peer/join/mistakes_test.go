@@ -23,6 +23,7 @@ var mistakes = []struct{ what, test, in, old, new string }{
 	{"the cluster does not connect back", "RefusalsChangeNothing", "Member.admit", "m.connectBack(a); err != nil", "m.connectBack(a); false"},
 	{"a stale member refuses a new invitation", "StaleMemberDoesNotRefuseANewInvitation", "Member.admit", "if !m.current() {", "if false {"},
 	{"a stale member reports a removal", "NewMemberIsNotRemovedByAStaleOne", "reply.excludes", " && r.Version > c.Version", ""},
+	{"a secret is made although too few voters can store it", "NoNewSecretWhileTooFewVotersCanStore", "Member.list", "CheckNewSecret(); err != nil", "CheckNewSecret(); false"},
 	{"a leaver does not wait for the voters", "LeaverWaitsForTheVoters", "Member.storedByVoters", "2*len(unaware) < len(voters)", "true"},
 	{"a damaged key counts as a removal", "DamageChangesNothing", "keys.checkAgainst", "string(m.Name) == k.Name", "false"},
 	{"a deleted key keeps its connections", "RemovalClosesConnections", "../transport/Transport.Adopt", "t.closeUnpinned()", ""},

@@ -75,6 +75,9 @@ func (m *Member) list(ctx context.Context, by audit.Author, add func(algo.Config
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
+	if err := m.cluster.Load().Survey().CheckNewSecret(); err != nil {
+		return err
+	}
 	e := &entry{by: by, add: add, result: make(chan error, 1)}
 	if !m.entries.add(e) {
 		return refuseChange("too many invitations and credentials are being made: try again")

@@ -21,6 +21,8 @@ import (
 // into memory: to read a page that is missing kills a process that does not see to it.
 type file struct {
 	path    string
+	workDir string     // from which a relative path was opened
+	handle  *os.File   // belongs to db
 	claimed bool       // See ClaimFile.
 	mu      sync.Mutex // held by whoever uses db
 	db      *bbolt.DB
@@ -33,6 +35,7 @@ func openFile(dir string) (*file, error) {
 		return nil, fmt.Errorf("directory for the peer's state: %w", err)
 	}
 	f := &file{path: filepath.Join(dir, File)}
+	f.workDir, _ = syscall.Getwd() // Unlike os.Getwd, it resolves links, so that ".." can be joined to it.
 	info, err := os.Stat(f.path)
 	exists := err == nil && info.Mode().IsRegular()
 	switch {
@@ -86,7 +89,11 @@ func (f *file) open(readOnly bool) (err error) {
 	if _, err := checkClaim(filepath.Dir(f.path)); err != nil {
 		return err
 	}
-	f.db, err = bbolt.Open(f.path, 0o600, &bbolt.Options{Timeout: patience, ReadOnly: readOnly})
+	keepHandle := func(path string, flag int, mode fs.FileMode) (_ *os.File, err error) {
+		f.handle, err = os.OpenFile(path, flag, mode)
+		return f.handle, err
+	}
+	f.db, err = bbolt.Open(f.path, 0o600, &bbolt.Options{Timeout: patience, ReadOnly: readOnly, OpenFile: keepHandle})
 	var errno syscall.Errno
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):

@@ -19,6 +19,8 @@ func TestMistakes(t *testing.T) {
 		{"any floor is intact", "OtherDamageIsRefused", "verify", "sums == nil ||", "true ||"},
 		{"a damaged header undoes a transaction", "DamagedHeaderIsRefused", "checkPages", "sum.Sum64() != uint64At(meta, metaSize)", "false"},
 		{"a claim is adopted while its owner writes it", "UnreadableClaim", "file.adoptBlankClaim", "(patience); !blank()", "(patience); false"},
+		{"a copy passes for the open file", "ProbeCompares", "file.checkPlace", "os.SameFile(open, named)", "named != nil"},
+		{"a move to another disk passes for a rename", "ProbeCompares", "unlinked", "stat.Nlink == 0", "stat == nil"},
 		{"an empty file is a new one", "EmptyFileIsRefused", "openFile", `return nil, f.damaged("it is empty")`, "_, _ = f, os.Remove(f.path)"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")

@@ -9,11 +9,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 func TestProbeFault(t *testing.T) {
 	for errno, want := range map[syscall.Errno]bool{syscall.EROFS: true, syscall.EIO: true, syscall.EMFILE: false, syscall.EACCES: false, syscall.ENOENT: false} {
-		if got := probeFault("relative", &fs.PathError{Op: "open", Err: errno}); (got != nil) != want {
+		if got := probeFault(&fs.PathError{Op: "open", Err: errno}); (got != nil) != want {
 			t.Errorf("%v: got %v", errno, got)
 		}
 	}
@@ -42,7 +44,7 @@ func TestProbe(t *testing.T) {
 	if err := os.Rename(s.file.path, filepath.Join(dir, "moved")); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Probe(); !errors.Is(err, fs.ErrNotExist) {
+	if err := s.Probe(); !errors.Is(err, statedir.ErrRenamed) {
 		t.Errorf("a file that was moved: %v", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/board"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/peer/transport/wire"
+	"github.com/conchlock/conch/view"
 )
 
 // maxReport bounds a report, in bytes: it has to fit into a message, with all names as
@@ -20,7 +21,7 @@ const maxReport = maxFrame - 4096
 
 // encodeReport leaves out the locks for which there is no room.
 func encodeReport(r *board.Report) *wire.Report {
-	to := &wire.Report{More: uint32(r.More), Warning: r.Warning}
+	to := &wire.Report{More: uint32(r.More), Warning: r.Warning, WarningKind: string(r.WarningKind)}
 	to.Majority, to.Reservations, to.ReservationsCut = uint32(r.Reserved.Majority), uint32(r.Reserved.Count), r.Reserved.Cut
 	for _, g := range r.Guests {
 		to.Guests = append(to.Guests, &wire.Guest{Name: string(g.Name), Incarnation: uint64(g.Incarnation), Up: g.Up, Reason: g.Reason, ForNs: int64(time.Since(g.Since))})
@@ -72,7 +73,7 @@ func encodeAbout(a node.About) *wire.About {
 
 // decodeReport takes what another peer says as it is, but for what could not be shown.
 func decodeReport(r *wire.Report) board.Report {
-	to := board.Report{More: int(r.GetMore()), Warning: printable(r.GetWarning())}
+	to := board.Report{More: int(r.GetMore()), Warning: printable(r.GetWarning()), WarningKind: view.ProblemKind(printable(r.GetWarningKind()))}
 	to.Reserved = node.Reserved{Majority: int(r.GetMajority()), Count: int(r.GetReservations()), Cut: r.GetReservationsCut()}
 	for _, g := range r.GetGuests() {
 		to.Guests = append(to.Guests, node.PeerStatus{

@@ -250,7 +250,7 @@ func TestWarnings(t *testing.T) {
 		s := surveyWith(members)
 		seen.observe(s, noon())
 		seen.observe(s, noon().Add(time.Minute))
-		if got := strings.Join(s.warnings(), "; "); got != want {
+		if got := strings.Join(texts(s.warnings()), "; "); got != want {
 			t.Errorf("%s: got %q, want %q", members, got, want)
 		}
 	}

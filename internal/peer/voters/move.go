@@ -92,12 +92,12 @@ func (c *Cluster) awaitMajority(ctx context.Context) error {
 }
 
 // moveWarnings says who is at an address that the configuration does not have, and what to do about it.
-func (s *Survey) moveWarnings() (warnings []string) {
+func (s *Survey) moveWarnings() (warnings []view.Problem) {
 	majority := s.survives(s.Configuration) >= 0
 	for _, m := range s.Members {
 		addr, moved := s.Moved.To[m.Name]
 		p, command := s.Peers[m.Name], fmt.Sprintf("conch voters address %s=%s", m.Name, addr)
-		var text string
+		kind, text := view.ProblemNewAddress, ""
 		switch self := m.Name == s.Self; {
 		case !moved || addr == m.Addr || p.Up && addr == p.Addr && (!self || majority):
 			continue
@@ -106,15 +106,15 @@ func (s *Survey) moveWarnings() (warnings []string) {
 		case self:
 			text = fmt.Sprintf("the others look for %s at %s, but this machine is at %s. %s", m.Name, m.Addr, addr, s.wayBack(command))
 		case p.Up:
-			text = fmt.Sprintf("%s runs at %s, and a copy of it has called from %s: stop the copy, and empty its directory", m.Name, p.Addr, addr)
+			kind, text = view.ProblemCopy, fmt.Sprintf("%s runs at %s, and a copy of it has called from %s: stop the copy, and empty its directory", m.Name, p.Addr, addr)
 		case slices.Contains(s.Moved.Copies, m.Name):
-			text = fmt.Sprintf("a copy of %s has called from %s: stop the copy, and empty its directory", m.Name, addr)
+			kind, text = view.ProblemCopy, fmt.Sprintf("a copy of %s has called from %s: stop the copy, and empty its directory", m.Name, addr)
 		case majority:
 			text = fmt.Sprintf("%s has called from the new address %s, and is about to join again there", m.Name, addr)
 		default:
 			text = fmt.Sprintf("%s calls from the new address %s. If that is the machine itself, and not a copy of it, run %s", m.Name, addr, command)
 		}
-		warnings = append(warnings, text)
+		warnings = append(warnings, problem(kind, m.Name, "%s", text))
 	}
 	return warnings
 }

@@ -1,13 +1,13 @@
 package voters
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/access/certs"
 	"github.com/conchlock/conch/internal/text/words"
+	"github.com/conchlock/conch/view"
 )
 
 // NoRules is the digest of a member that serves clients without rules.
@@ -23,7 +23,7 @@ func (c *Cluster) SetRules(digest uint64) {
 
 // rightsWarnings says where a client has other rights than at the other members. Members whose rules
 // are unknown do not count: they are down, serve no clients, or run an older release.
-func (s *Survey) rightsWarnings() (warnings []string) {
+func (s *Survey) rightsWarnings() (warnings []view.Problem) {
 	var digests []uint64 // in the order of their first members
 	members := make(map[uint64][]string)
 	for _, m := range s.Members {
@@ -34,7 +34,8 @@ func (s *Survey) rightsWarnings() (warnings []string) {
 		members[digest] = append(members[digest], string(m.Name))
 	}
 	if bare := members[NoRules]; len(bare) > 0 && len(digests) > 0 {
-		warnings = append(warnings, fmt.Sprintf("there are rules on %s, but none on %s, where only a limited credential restricts a client: install the same rules on every member",
+		warnings = append(warnings, problem(view.ProblemRules, "",
+			"there are rules on %s, but none on %s, where only a limited credential restricts a client: install the same rules on every member",
 			words.List(members[digests[0]]), words.List(bare)))
 	}
 	if len(digests) > 1 {
@@ -42,11 +43,12 @@ func (s *Survey) rightsWarnings() (warnings []string) {
 		for _, digest := range digests[:min(len(digests), 5)] {
 			groups = append(groups, words.List(members[digest]))
 		}
-		warnings = append(warnings, fmt.Sprintf("the members have %d different sets of rules (%s), so a client's rights depend on its peer: install the same rules on every member",
+		warnings = append(warnings, problem(view.ProblemRules, "",
+			"the members have %d different sets of rules (%s), so a client's rights depend on its peer: install the same rules on every member",
 			len(digests), strings.Join(groups, "; ")))
 	}
 	if older := s.Older(); len(older) > 0 && slices.ContainsFunc(s.Clients, func(c algo.Client) bool { return certs.Limited(c.Key) }) {
-		warnings = append(warnings, fmt.Sprintf("limited credentials do not work on %s: upgrade Conch there", algo.JoinNames(older)))
+		warnings = append(warnings, problem(view.ProblemOldRelease, "", "limited credentials do not work on %s: upgrade Conch there", algo.JoinNames(older)))
 	}
 	return warnings
 }

@@ -33,7 +33,7 @@ func TestRightsWarnings(t *testing.T) {
 				s.Peers[name] = Peer{Up: true, Older: true}
 			}
 		}
-		got := s.rightsWarnings()
+		got := texts(s.rightsWarnings())
 		if len(got) != len(tt.want) {
 			t.Errorf("%v: %q; want %q", tt.digests, got, tt.want)
 			continue

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/view"
 )
 
 // This file notices when the addresses that were handed out have ceased to be those of members.
@@ -74,7 +75,7 @@ func (s Staleness) String() string {
 
 // staleWarnings reports the secrets that a new one would improve on, and that this peer's own list of
 // members may be out of date.
-func (s *Survey) staleWarnings() (warnings []string) {
+func (s *Survey) staleWarnings() (warnings []view.Problem) {
 	if !s.PinsKeys() {
 		return nil
 	}
@@ -86,12 +87,12 @@ func (s *Survey) staleWarnings() (warnings []string) {
 	}
 	switch {
 	case n == 1:
-		warnings = append(warnings, "an invitation or credential names too few of the present members: see conch invite --list")
+		warnings = append(warnings, problem(view.ProblemStaleSecrets, "", "an invitation or credential names too few of the present members: see conch invite --list"))
 	case n > 1:
-		warnings = append(warnings, fmt.Sprintf("%d invitations or credentials name too few of the present members: see conch invite --list", n))
+		warnings = append(warnings, problem(view.ProblemStaleSecrets, "", "%d invitations or credentials name too few of the present members: see conch invite --list", n))
 	}
 	if _, moved := s.Moved.To[s.Self]; !moved && len(s.connected()) == 0 && s.survives(s.Configuration) < 0 {
-		warnings = append(warnings, s.adviseAlone())
+		warnings = append(warnings, problem(view.ProblemNotReady, s.Self, "%s", s.adviseAlone()))
 	}
 	return warnings
 }

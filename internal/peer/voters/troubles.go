@@ -20,9 +20,9 @@ const mostNamed = 3
 
 // addTroubles completes the health of a peer that has a majority.
 func (s *Survey) addTroubles(h *view.Health) {
-	add := func(kind view.Trouble, warnings []string) {
+	add := func(kind view.Trouble, warnings []view.Problem) {
 		if len(warnings) > 0 {
-			h.Troubles, h.Warnings = append(h.Troubles, kind), append(h.Warnings, warnings...)
+			h.Troubles, h.Problems = append(h.Troubles, kind), append(h.Problems, warnings...)
 		}
 	}
 	if s.PinsKeys() {
@@ -61,7 +61,7 @@ func (s *Survey) outside(site string) []algo.PeerName {
 
 // siteWarnings warns if the cluster could survive the loss of any site, but does not. That takes
 // three sites. A voter that is down or cannot store has a warning of its own, and so has a broken link.
-func (s *Survey) siteWarnings(h *view.Health) []string {
+func (s *Survey) siteWarnings(h *view.Health) []view.Problem {
 	sites := make(map[string]bool)
 	var unnamed []string
 	for _, m := range s.Members {
@@ -76,16 +76,16 @@ func (s *Survey) siteWarnings(h *view.Health) []string {
 	crowded := slices.IndexFunc(h.CriticalSites, func(site string) bool { return len(s.outside(site)) < s.needed(s.Configuration) })
 	switch {
 	case len(sites) > 0 && len(unnamed) > 0:
-		return []string{fmt.Sprintf("cannot tell whether the cluster survives the loss of a site: the setting site is missing at %s", words.List(unnamed))}
+		return []view.Problem{problem(view.ProblemSite, "", "cannot tell whether the cluster survives the loss of a site: the setting site is missing at %s", words.List(unnamed))}
 	case len(sites) < 3 || crowded < 0 || len(s.storing()) < len(s.Voters()):
 		return nil
 	}
-	return []string{fmt.Sprintf("too many voters are in the site %s, so locks stop if that site fails; conch voters says how votes move", h.CriticalSites[crowded])}
+	return []view.Problem{problem(view.ProblemSite, "", "too many voters are in the site %s, so locks stop if that site fails; conch voters says how votes move", h.CriticalSites[crowded])}
 }
 
 // linkWarnings names the members that run but cannot reach each other. Two members without a vote
 // need no link.
-func (s *Survey) linkWarnings() (list []string) {
+func (s *Survey) linkWarnings() (list []view.Problem) {
 	running, broken := s.running(), 0
 	for _, voter := range s.deciders(s.Configuration) {
 		for _, m := range s.Members {
@@ -96,19 +96,19 @@ func (s *Survey) linkWarnings() (list []string) {
 				continue
 			}
 			if broken++; broken <= mostNamed {
-				list = append(list, fmt.Sprintf("%s and %s are running, but cannot reach each other: allow connections between %s and %s in both directions",
+				list = append(list, linkProblem(voter.Name, m.Name, "%s and %s are running, but cannot reach each other: allow connections between %s and %s in both directions",
 					voter.Name, m.Name, voter.Addr, m.Addr))
 			}
 		}
 	}
 	if broken > mostNamed {
-		list = append(list, fmt.Sprintf("%d pairs of members cannot reach each other in all", broken))
+		list = append(list, problem(view.ProblemBrokenLink, "", "%d pairs of members cannot reach each other in all", broken))
 	}
 	return list
 }
 
 // clockWarnings names the members whose wall clocks are far from that of this peer.
-func (s *Survey) clockWarnings() []string {
+func (s *Survey) clockWarnings() []view.Problem {
 	var far []string
 	for _, m := range s.Members {
 		switch ahead := s.Peers[m.Name].ClockAhead; {
@@ -124,7 +124,7 @@ func (s *Survey) clockWarnings() []string {
 	if len(far) > mostNamed {
 		far = append(far[:mostNamed], fmt.Sprintf("and %d more differ", len(far)-mostNamed))
 	}
-	return []string{fmt.Sprintf("the clocks differ, so jobs may run at the wrong time: compared with %s, %s. Synchronize them, for example with NTP",
+	return []view.Problem{problem(view.ProblemClocks, "", "the clocks differ, so jobs may run at the wrong time: compared with %s, %s. Synchronize them, for example with NTP",
 		s.Self, strings.Join(far, ", "))}
 }
 

@@ -271,7 +271,7 @@ func (f *fleet) checkReplaced() {
 		}
 		s := f.survey(m, f.presences())
 		chosen, held := s.choose()
-		switch warnings := strings.Join(s.warnings(), "; "); {
+		switch warnings := strings.Join(texts(s.warnings()), "; "); {
 		case chosen.action != "":
 			f.fail("%s still wants a step, because %s", m.name, chosen.reason)
 		case held.action != "":

@@ -10,6 +10,9 @@ import (
 func EncodeHealth(h view.Health) *conchv1.Health {
 	to := &conchv1.Health{Votes: h.Votes, Majority: h.Majority, Survives: int32(h.Survives), Warnings: h.Warnings, Local: h.Local}
 	to.Sites, to.CriticalSites = uint32(h.Sites), h.CriticalSites
+	for _, p := range h.Problems {
+		to.Problems = append(to.Problems, &conchv1.Problem{Kind: string(p.Kind), Subject: p.Subject, Text: p.Text})
+	}
 	for _, kind := range h.Troubles {
 		to.Troubles = append(to.Troubles, string(kind))
 	}
@@ -25,6 +28,9 @@ func DecodeHealth(r *conchv1.Roll) view.Health {
 	to := view.Health{Ready: r.GetUnready() == "", Reason: r.GetUnready(), Votes: h.GetVotes(), Majority: h.GetMajority(), Survives: int(h.GetSurvives())}
 	to.Warnings, to.Local = h.GetWarnings(), h.GetLocal()
 	to.Sites, to.CriticalSites = int(h.GetSites()), h.GetCriticalSites()
+	for _, p := range h.GetProblems() {
+		to.Problems = append(to.Problems, view.Problem{Kind: view.ProblemKind(p.GetKind()), Subject: p.GetSubject(), Text: p.GetText()})
+	}
 	for _, kind := range h.GetTroubles() {
 		to.Troubles = append(to.Troubles, view.Trouble(kind))
 	}

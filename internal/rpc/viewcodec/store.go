@@ -10,10 +10,13 @@ func EncodeStore(s view.Store) *conchv1.Store {
 	if s == (view.Store{}) {
 		return nil
 	}
-	return &conchv1.Store{Used: s.Used, Limit: s.Limit, Blank: s.Blank, Failing: s.Failing, DiskLow: s.DiskLow, Warning: s.Warning}
+	return &conchv1.Store{Used: s.Used, Limit: s.Limit, Blank: s.Blank, Failing: s.Failing, DiskLow: s.DiskLow, Warning: s.Warning, WarningKind: string(s.WarningKind)}
 }
 
 // DecodeStore is the inverse of EncodeStore.
 func DecodeStore(s *conchv1.Store) view.Store {
-	return view.Store{Used: s.GetUsed(), Limit: s.GetLimit(), Blank: s.GetBlank(), Failing: s.GetFailing(), DiskLow: s.GetDiskLow(), Warning: s.GetWarning()}
+	return view.Store{
+		Used: s.GetUsed(), Limit: s.GetLimit(), Blank: s.GetBlank(), Failing: s.GetFailing(), DiskLow: s.GetDiskLow(),
+		Warning: s.GetWarning(), WarningKind: view.ProblemKind(s.GetWarningKind()),
+	}
 }

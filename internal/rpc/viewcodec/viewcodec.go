@@ -19,7 +19,7 @@ func Encode(v *view.View) *conchv1.View {
 	}
 	to.Silent = encodeSilent(v.Silent)
 	for _, w := range v.Warnings {
-		to.Warnings = append(to.Warnings, &conchv1.Warning{Peer: w.Peer, Text: w.Text})
+		to.Warnings = append(to.Warnings, &conchv1.Warning{Peer: w.Peer, Text: w.Text, Kind: string(w.Kind)})
 	}
 	return to
 }
@@ -73,7 +73,7 @@ func Decode(v *conchv1.View) view.View {
 		to.Locks = append(to.Locks, decodeLock(l))
 	}
 	for _, w := range v.GetWarnings() {
-		to.Warnings = append(to.Warnings, view.Warning{Peer: w.GetPeer(), Text: w.GetText()})
+		to.Warnings = append(to.Warnings, view.Warning{Peer: w.GetPeer(), Text: w.GetText(), Kind: view.ProblemKind(w.GetKind())})
 	}
 	return to
 }

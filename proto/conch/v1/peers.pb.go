@@ -388,6 +388,7 @@ type Health struct {
 	Troubles      []string               `protobuf:"bytes,7,rep,name=troubles,proto3" json:"troubles,omitempty"`                                // for alerts: too_few_voters, broken_link, clocks or site
 	Sites         uint32                 `protobuf:"varint,8,opt,name=sites,proto3" json:"sites,omitempty"`                                     // of the voters that are up; 0 unless each of them names its site
 	CriticalSites []string               `protobuf:"bytes,9,rep,name=critical_sites,json=criticalSites,proto3" json:"critical_sites,omitempty"` // those whose loss would cost the majority
+	Problems      []*Problem             `protobuf:"bytes,10,rep,name=problems,proto3" json:"problems,omitempty"`                               // the same warnings, with their kinds and subjects; empty if the peer runs an earlier release
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -485,6 +486,74 @@ func (x *Health) GetCriticalSites() []string {
 	return nil
 }
 
+func (x *Health) GetProblems() []*Problem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+// Problem is a warning. Its kind and subject stay the same for as long as the fault lasts.
+type Problem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`       // such as voter_absent or disk_failing; later releases may add more
+	Subject       string                 `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"` // a member, the two members of a link, or empty for the whole cluster
+	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Problem) Reset() {
+	*x = Problem{}
+	mi := &file_conch_v1_peers_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Problem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Problem) ProtoMessage() {}
+
+func (x *Problem) ProtoReflect() protoreflect.Message {
+	mi := &file_conch_v1_peers_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Problem.ProtoReflect.Descriptor instead.
+func (*Problem) Descriptor() ([]byte, []int) {
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Problem) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Problem) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *Problem) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 // Voter says whether a voter can vote.
 type Voter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -499,7 +568,7 @@ type Voter struct {
 
 func (x *Voter) Reset() {
 	*x = Voter{}
-	mi := &file_conch_v1_peers_proto_msgTypes[6]
+	mi := &file_conch_v1_peers_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -511,7 +580,7 @@ func (x *Voter) String() string {
 func (*Voter) ProtoMessage() {}
 
 func (x *Voter) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_peers_proto_msgTypes[6]
+	mi := &file_conch_v1_peers_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -524,7 +593,7 @@ func (x *Voter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Voter.ProtoReflect.Descriptor instead.
 func (*Voter) Descriptor() ([]byte, []int) {
-	return file_conch_v1_peers_proto_rawDescGZIP(), []int{6}
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Voter) GetName() string {
@@ -565,19 +634,20 @@ func (x *Voter) GetFailing() bool {
 // Store describes the notes and runs that a voter keeps.
 type Store struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Used          int64                  `protobuf:"varint,1,opt,name=used,proto3" json:"used,omitempty"`                      // in bytes
-	Limit         int64                  `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`                    // in bytes
-	Blank         bool                   `protobuf:"varint,3,opt,name=blank,proto3" json:"blank,omitempty"`                    // it has started with an empty store, and has not yet heard what the others have
-	Failing       bool                   `protobuf:"varint,4,opt,name=failing,proto3" json:"failing,omitempty"`                // its disk refuses writes
-	DiskLow       bool                   `protobuf:"varint,5,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"` // its disk has less than 32 MiB left
-	Warning       string                 `protobuf:"bytes,6,opt,name=warning,proto3" json:"warning,omitempty"`                 // what an operator should know, if anything
+	Used          int64                  `protobuf:"varint,1,opt,name=used,proto3" json:"used,omitempty"`                                 // in bytes
+	Limit         int64                  `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`                               // in bytes
+	Blank         bool                   `protobuf:"varint,3,opt,name=blank,proto3" json:"blank,omitempty"`                               // it has started with an empty store, and has not yet heard what the others have
+	Failing       bool                   `protobuf:"varint,4,opt,name=failing,proto3" json:"failing,omitempty"`                           // its disk refuses writes
+	DiskLow       bool                   `protobuf:"varint,5,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`            // its disk has less than 32 MiB left
+	Warning       string                 `protobuf:"bytes,6,opt,name=warning,proto3" json:"warning,omitempty"`                            // what an operator should know, if anything
+	WarningKind   string                 `protobuf:"bytes,7,opt,name=warning_kind,json=warningKind,proto3" json:"warning_kind,omitempty"` // as in Problem; empty if the peer runs an earlier release
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Store) Reset() {
 	*x = Store{}
-	mi := &file_conch_v1_peers_proto_msgTypes[7]
+	mi := &file_conch_v1_peers_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -589,7 +659,7 @@ func (x *Store) String() string {
 func (*Store) ProtoMessage() {}
 
 func (x *Store) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_peers_proto_msgTypes[7]
+	mi := &file_conch_v1_peers_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -602,7 +672,7 @@ func (x *Store) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Store.ProtoReflect.Descriptor instead.
 func (*Store) Descriptor() ([]byte, []int) {
-	return file_conch_v1_peers_proto_rawDescGZIP(), []int{7}
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Store) GetUsed() int64 {
@@ -647,6 +717,13 @@ func (x *Store) GetWarning() string {
 	return ""
 }
 
+func (x *Store) GetWarningKind() string {
+	if x != nil {
+		return x.WarningKind
+	}
+	return ""
+}
+
 // Peer is one of them.
 type Peer struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -669,7 +746,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_conch_v1_peers_proto_msgTypes[8]
+	mi := &file_conch_v1_peers_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -681,7 +758,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_peers_proto_msgTypes[8]
+	mi := &file_conch_v1_peers_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -694,7 +771,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_conch_v1_peers_proto_rawDescGZIP(), []int{8}
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Peer) GetName() string {
@@ -805,7 +882,7 @@ type LockStatus struct {
 
 func (x *LockStatus) Reset() {
 	*x = LockStatus{}
-	mi := &file_conch_v1_peers_proto_msgTypes[9]
+	mi := &file_conch_v1_peers_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -817,7 +894,7 @@ func (x *LockStatus) String() string {
 func (*LockStatus) ProtoMessage() {}
 
 func (x *LockStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_conch_v1_peers_proto_msgTypes[9]
+	mi := &file_conch_v1_peers_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -830,7 +907,7 @@ func (x *LockStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockStatus.ProtoReflect.Descriptor instead.
 func (*LockStatus) Descriptor() ([]byte, []int) {
-	return file_conch_v1_peers_proto_rawDescGZIP(), []int{9}
+	return file_conch_v1_peers_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LockStatus) GetName() string {
@@ -920,7 +997,7 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"cluster_id\x18\x15 \x01(\x04R\tclusterId\x12*\n" +
 	"\bunlinked\x18: \x03(\v2\x0e.conch.v1.PeerR\bunlinked\x12(\n" +
 	"\x06health\x18\f \x01(\v2\x10.conch.v1.HealthR\x06health\x12!\n" +
-	"\fclient_addrs\x18, \x03(\tR\vclientAddrs\"\x8a\x02\n" +
+	"\fclient_addrs\x18, \x03(\tR\vclientAddrs\"\xb9\x02\n" +
 	"\x06Health\x12\x14\n" +
 	"\x05votes\x18\x01 \x01(\bR\x05votes\x12\x1a\n" +
 	"\bmajority\x18\x02 \x01(\bR\bmajority\x12\x1a\n" +
@@ -930,20 +1007,27 @@ const file_conch_v1_peers_proto_rawDesc = "" +
 	"\x05local\x18\x06 \x01(\bR\x05local\x12\x1a\n" +
 	"\btroubles\x18\a \x03(\tR\btroubles\x12\x14\n" +
 	"\x05sites\x18\b \x01(\rR\x05sites\x12%\n" +
-	"\x0ecritical_sites\x18\t \x03(\tR\rcriticalSites\"y\n" +
+	"\x0ecritical_sites\x18\t \x03(\tR\rcriticalSites\x12-\n" +
+	"\bproblems\x18\n" +
+	" \x03(\v2\x11.conch.v1.ProblemR\bproblems\"K\n" +
+	"\aProblem\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
+	"\asubject\x18\x02 \x01(\tR\asubject\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"y\n" +
 	"\x05Voter\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
 	"\x05votes\x18\x03 \x01(\bR\x05votes\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x18\n" +
-	"\afailing\x18\x05 \x01(\bR\afailing\"\x96\x01\n" +
+	"\afailing\x18\x05 \x01(\bR\afailing\"\xb9\x01\n" +
 	"\x05Store\x12\x12\n" +
 	"\x04used\x18\x01 \x01(\x03R\x04used\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x03R\x05limit\x12\x14\n" +
 	"\x05blank\x18\x03 \x01(\bR\x05blank\x12\x18\n" +
 	"\afailing\x18\x04 \x01(\bR\afailing\x12\x19\n" +
 	"\bdisk_low\x18\x05 \x01(\bR\adiskLow\x12\x18\n" +
-	"\awarning\x18\x06 \x01(\tR\awarning\"\x9d\x03\n" +
+	"\awarning\x18\x06 \x01(\tR\awarning\x12!\n" +
+	"\fwarning_kind\x18\a \x01(\tR\vwarningKind\"\x9d\x03\n" +
 	"\x04Peer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x14\n" +
@@ -986,7 +1070,7 @@ func file_conch_v1_peers_proto_rawDescGZIP() []byte {
 	return file_conch_v1_peers_proto_rawDescData
 }
 
-var file_conch_v1_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_conch_v1_peers_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_conch_v1_peers_proto_goTypes = []any{
 	(*GetPeersRequest)(nil),       // 0: conch.v1.GetPeersRequest
 	(*GetPeersResponse)(nil),      // 1: conch.v1.GetPeersResponse
@@ -994,40 +1078,42 @@ var file_conch_v1_peers_proto_goTypes = []any{
 	(*WatchPeersResponse)(nil),    // 3: conch.v1.WatchPeersResponse
 	(*Roll)(nil),                  // 4: conch.v1.Roll
 	(*Health)(nil),                // 5: conch.v1.Health
-	(*Voter)(nil),                 // 6: conch.v1.Voter
-	(*Store)(nil),                 // 7: conch.v1.Store
-	(*Peer)(nil),                  // 8: conch.v1.Peer
-	(*LockStatus)(nil),            // 9: conch.v1.LockStatus
-	(*durationpb.Duration)(nil),   // 10: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 11: google.protobuf.Timestamp
+	(*Problem)(nil),               // 6: conch.v1.Problem
+	(*Voter)(nil),                 // 7: conch.v1.Voter
+	(*Store)(nil),                 // 8: conch.v1.Store
+	(*Peer)(nil),                  // 9: conch.v1.Peer
+	(*LockStatus)(nil),            // 10: conch.v1.LockStatus
+	(*durationpb.Duration)(nil),   // 11: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 12: google.protobuf.Timestamp
 }
 var file_conch_v1_peers_proto_depIdxs = []int32{
 	4,  // 0: conch.v1.GetPeersResponse.roll:type_name -> conch.v1.Roll
-	9,  // 1: conch.v1.GetPeersResponse.locks:type_name -> conch.v1.LockStatus
+	10, // 1: conch.v1.GetPeersResponse.locks:type_name -> conch.v1.LockStatus
 	4,  // 2: conch.v1.WatchPeersResponse.roll:type_name -> conch.v1.Roll
-	8,  // 3: conch.v1.Roll.self:type_name -> conch.v1.Peer
-	8,  // 4: conch.v1.Roll.others:type_name -> conch.v1.Peer
-	10, // 5: conch.v1.Roll.abstains:type_name -> google.protobuf.Duration
-	11, // 6: conch.v1.Roll.at:type_name -> google.protobuf.Timestamp
-	10, // 7: conch.v1.Roll.ttl:type_name -> google.protobuf.Duration
-	7,  // 8: conch.v1.Roll.store:type_name -> conch.v1.Store
-	8,  // 9: conch.v1.Roll.unlinked:type_name -> conch.v1.Peer
+	9,  // 3: conch.v1.Roll.self:type_name -> conch.v1.Peer
+	9,  // 4: conch.v1.Roll.others:type_name -> conch.v1.Peer
+	11, // 5: conch.v1.Roll.abstains:type_name -> google.protobuf.Duration
+	12, // 6: conch.v1.Roll.at:type_name -> google.protobuf.Timestamp
+	11, // 7: conch.v1.Roll.ttl:type_name -> google.protobuf.Duration
+	8,  // 8: conch.v1.Roll.store:type_name -> conch.v1.Store
+	9,  // 9: conch.v1.Roll.unlinked:type_name -> conch.v1.Peer
 	5,  // 10: conch.v1.Roll.health:type_name -> conch.v1.Health
-	6,  // 11: conch.v1.Health.voters:type_name -> conch.v1.Voter
-	11, // 12: conch.v1.Peer.since:type_name -> google.protobuf.Timestamp
-	10, // 13: conch.v1.Peer.round_trip:type_name -> google.protobuf.Duration
-	11, // 14: conch.v1.Peer.certificate_ends:type_name -> google.protobuf.Timestamp
-	11, // 15: conch.v1.LockStatus.since:type_name -> google.protobuf.Timestamp
-	11, // 16: conch.v1.LockStatus.deadline:type_name -> google.protobuf.Timestamp
-	0,  // 17: conch.v1.Peers.Get:input_type -> conch.v1.GetPeersRequest
-	2,  // 18: conch.v1.Peers.Watch:input_type -> conch.v1.WatchPeersRequest
-	1,  // 19: conch.v1.Peers.Get:output_type -> conch.v1.GetPeersResponse
-	3,  // 20: conch.v1.Peers.Watch:output_type -> conch.v1.WatchPeersResponse
-	19, // [19:21] is the sub-list for method output_type
-	17, // [17:19] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	7,  // 11: conch.v1.Health.voters:type_name -> conch.v1.Voter
+	6,  // 12: conch.v1.Health.problems:type_name -> conch.v1.Problem
+	12, // 13: conch.v1.Peer.since:type_name -> google.protobuf.Timestamp
+	11, // 14: conch.v1.Peer.round_trip:type_name -> google.protobuf.Duration
+	12, // 15: conch.v1.Peer.certificate_ends:type_name -> google.protobuf.Timestamp
+	12, // 16: conch.v1.LockStatus.since:type_name -> google.protobuf.Timestamp
+	12, // 17: conch.v1.LockStatus.deadline:type_name -> google.protobuf.Timestamp
+	0,  // 18: conch.v1.Peers.Get:input_type -> conch.v1.GetPeersRequest
+	2,  // 19: conch.v1.Peers.Watch:input_type -> conch.v1.WatchPeersRequest
+	1,  // 20: conch.v1.Peers.Get:output_type -> conch.v1.GetPeersResponse
+	3,  // 21: conch.v1.Peers.Watch:output_type -> conch.v1.WatchPeersResponse
+	20, // [20:22] is the sub-list for method output_type
+	18, // [18:20] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_conch_v1_peers_proto_init() }
@@ -1041,7 +1127,7 @@ func file_conch_v1_peers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_conch_v1_peers_proto_rawDesc), len(file_conch_v1_peers_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

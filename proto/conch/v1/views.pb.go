@@ -336,6 +336,7 @@ type Warning struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
 	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	Kind          string                 `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"` // as in Problem; empty if the voter, or the peer that is asked, runs an earlier release
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -380,6 +381,13 @@ func (x *Warning) GetPeer() string {
 func (x *Warning) GetText() string {
 	if x != nil {
 		return x.Text
+	}
+	return ""
+}
+
+func (x *Warning) GetKind() string {
+	if x != nil {
+		return x.Kind
 	}
 	return ""
 }
@@ -1078,10 +1086,11 @@ const file_conch_v1_views_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\a \x01(\tR\n" +
 	"incomplete\x12\x18\n" +
-	"\ablocked\x18\b \x01(\tR\ablocked\"1\n" +
+	"\ablocked\x18\b \x01(\tR\ablocked\"E\n" +
 	"\aWarning\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\"\xf8\x01\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x12\n" +
+	"\x04kind\x18\x03 \x01(\tR\x04kind\"\xf8\x01\n" +
 	"\x04Lock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +
 	"\x06holder\x18\x02 \x01(\v2\x10.conch.v1.HolderR\x06holder\x12*\n" +

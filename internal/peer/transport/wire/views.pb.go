@@ -138,11 +138,12 @@ func (x *WatchRequest) GetLock() string {
 
 // Report is what a peer knows. Times are durations up to now.
 type Report struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Locks   []*LockState           `protobuf:"bytes,1,rep,name=locks,proto3" json:"locks,omitempty"`     // sorted by name
-	More    uint32                 `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`      // locks that are not listed
-	Warning string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"` // what is wrong with the peer's store
-	Guests  []*Guest               `protobuf:"bytes,4,rep,name=guests,proto3" json:"guests,omitempty"`   // of a voter: the peers without a vote that may hold or want the lock
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Locks       []*LockState           `protobuf:"bytes,1,rep,name=locks,proto3" json:"locks,omitempty"`                                // sorted by name
+	More        uint32                 `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`                                 // locks that are not listed
+	Warning     string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`                            // what is wrong with the peer's store
+	WarningKind string                 `protobuf:"bytes,8,opt,name=warning_kind,json=warningKind,proto3" json:"warning_kind,omitempty"` // a view.ProblemKind
+	Guests      []*Guest               `protobuf:"bytes,4,rep,name=guests,proto3" json:"guests,omitempty"`                              // of a voter: the peers without a vote that may hold or want the lock
 	// The rest is set by a voter whose store is not blank, in a cluster that allows reservations.
 	Majority        uint32 `protobuf:"varint,5,opt,name=majority,proto3" json:"majority,omitempty"`                                     // how many voters are a majority
 	Reservations    uint32 `protobuf:"varint,6,opt,name=reservations,proto3" json:"reservations,omitempty"`                             // how many the voter stores, in a report of all locks
@@ -198,6 +199,13 @@ func (x *Report) GetMore() uint32 {
 func (x *Report) GetWarning() string {
 	if x != nil {
 		return x.Warning
+	}
+	return ""
+}
+
+func (x *Report) GetWarningKind() string {
+	if x != nil {
+		return x.WarningKind
 	}
 	return ""
 }
@@ -822,11 +830,12 @@ const file_views_proto_rawDesc = "" +
 	"\x04from\x18\x03 \x01(\tR\x04from\"O\n" +
 	"\fWatchRequest\x12+\n" +
 	"\x05party\x18\x01 \x01(\v2\x15.conch.peers.v1.PartyR\x05party\x12\x12\n" +
-	"\x04lock\x18\x02 \x01(\tR\x04lock\"\x81\x02\n" +
+	"\x04lock\x18\x02 \x01(\tR\x04lock\"\xa4\x02\n" +
 	"\x06Report\x12/\n" +
 	"\x05locks\x18\x01 \x03(\v2\x19.conch.peers.v1.LockStateR\x05locks\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\rR\x04more\x12\x18\n" +
-	"\awarning\x18\x03 \x01(\tR\awarning\x12-\n" +
+	"\awarning\x18\x03 \x01(\tR\awarning\x12!\n" +
+	"\fwarning_kind\x18\b \x01(\tR\vwarningKind\x12-\n" +
 	"\x06guests\x18\x04 \x03(\v2\x15.conch.peers.v1.GuestR\x06guests\x12\x1a\n" +
 	"\bmajority\x18\x05 \x01(\rR\bmajority\x12\"\n" +
 	"\freservations\x18\x06 \x01(\rR\freservations\x12)\n" +
