@@ -41,4 +41,7 @@ type Removed struct {
 	Reusable []string `json:"reusable,omitempty"`
 	// NewCA means that the CA was replaced, and that all invitations and credentials were revoked.
 	NewCA bool `json:"new_ca,omitempty"`
+	// Stranded lists the spares that have lost their majority because of a broken link. Only the removal of
+	// a compromised member goes ahead in that case.
+	Stranded []string `json:"stranded,omitempty"`
 }

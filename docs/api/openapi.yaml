@@ -2970,6 +2970,11 @@ components:
           type: array
           items:
             type: string
+        stranded:
+          description: "the spares that have lost their majority because of a broken link"
+          type: array
+          items:
+            type: string
     GetVotersRequest:
       type: object
     GetVotersResponse:

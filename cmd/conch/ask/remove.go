@@ -107,6 +107,9 @@ func Remove() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			for _, name := range removed.Stranded {
+				exit.Warn(cmd, "%s cannot reach a majority of the remaining voters, so its holds end. conch status names the link to repair", name)
+			}
 			return o.tell(cmd, removed, "")
 		}),
 	}

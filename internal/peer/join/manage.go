@@ -169,8 +169,10 @@ func (m *Member) Remove(ctx context.Context, names []string, compromised bool, b
 			return view.Removed{}, err
 		}
 	}
+	var stranded []string
 	if _, listed := m.Configuration().Member(algo.PeerName(name)); listed || !self { // Leave may be repeated.
-		if _, err := m.cluster.Load().Remove(ctx, removal, by); err != nil {
+		var err error
+		if stranded, err = m.cluster.Load().Remove(ctx, removal, by); err != nil {
 			return view.Removed{}, err
 		}
 	}
@@ -181,7 +183,7 @@ func (m *Member) Remove(ctx context.Context, names []string, compromised bool, b
 		return view.Removed{}, fault.Errorf(fault.ErrUndecided, "%s is no member in version %d, but too few of the voters have confirmed that. "+
 			"Start the voters that are down, and leave this peer running: it stops by itself when they know", name, c.Version)
 	}
-	result := view.Removed{Name: names[0], Names: names, Version: c.Version, NewCA: compromised, Unaware: m.unaware(ctx, m.others(c), c.Version, compromised)}
+	result := view.Removed{Name: names[0], Names: names, Version: c.Version, NewCA: compromised, Stranded: stranded, Unaware: m.unaware(ctx, m.others(c), c.Version, compromised)}
 	for _, i := range c.Invitations {
 		if i.Reusable {
 			result.Reusable = append(result.Reusable, i.Key.ID())

@@ -43,10 +43,10 @@ func decodeLimit(l *conchv1.CredentialLimit) *view.Limit {
 
 // EncodeRemoved returns the result of a removal as the service sends it.
 func EncodeRemoved(r view.Removed) *conchv1.Removed {
-	return &conchv1.Removed{Name: r.Name, Names: r.Names, Version: r.Version, Unaware: r.Unaware, Reusable: r.Reusable, NewCa: r.NewCA}
+	return &conchv1.Removed{Name: r.Name, Names: r.Names, Version: r.Version, Unaware: r.Unaware, Reusable: r.Reusable, NewCa: r.NewCA, Stranded: r.Stranded}
 }
 
 // DecodeRemoved is the inverse of EncodeRemoved.
 func DecodeRemoved(r *conchv1.Removed) view.Removed {
-	return view.Removed{Name: r.GetName(), Names: r.GetNames(), Version: r.GetVersion(), Unaware: r.GetUnaware(), Reusable: r.GetReusable(), NewCA: r.GetNewCa()}
+	return view.Removed{Name: r.GetName(), Names: r.GetNames(), Version: r.GetVersion(), Unaware: r.GetUnaware(), Reusable: r.GetReusable(), NewCA: r.GetNewCa(), Stranded: r.GetStranded()}
 }

@@ -973,6 +973,7 @@ type Removed struct {
 	Reusable      []string               `protobuf:"bytes,4,rep,name=reusable,proto3" json:"reusable,omitempty"`         // the IDs of the reusable invitations
 	NewCa         bool                   `protobuf:"varint,5,opt,name=new_ca,json=newCa,proto3" json:"new_ca,omitempty"` // the CA was replaced
 	Names         []string               `protobuf:"bytes,6,rep,name=names,proto3" json:"names,omitempty"`               // all that were removed together; name is the first
+	Stranded      []string               `protobuf:"bytes,7,rep,name=stranded,proto3" json:"stranded,omitempty"`         // the spares that have lost their majority because of a broken link
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1049,6 +1050,13 @@ func (x *Removed) GetNames() []string {
 	return nil
 }
 
+func (x *Removed) GetStranded() []string {
+	if x != nil {
+		return x.Stranded
+	}
+	return nil
+}
+
 var File_conch_v1_members_proto protoreflect.FileDescriptor
 
 const file_conch_v1_members_proto_rawDesc = "" +
@@ -1120,14 +1128,15 @@ const file_conch_v1_members_proto_rawDesc = "" +
 	"\fLeaveRequest\x12(\n" +
 	"\x06author\x18\x01 \x01(\v2\x10.conch.v1.AuthorR\x06author\"<\n" +
 	"\rLeaveResponse\x12+\n" +
-	"\aremoved\x18\x01 \x01(\v2\x11.conch.v1.RemovedR\aremoved\"\x9a\x01\n" +
+	"\aremoved\x18\x01 \x01(\v2\x11.conch.v1.RemovedR\aremoved\"\xb6\x01\n" +
 	"\aRemoved\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x18\n" +
 	"\aunaware\x18\x03 \x03(\tR\aunaware\x12\x1a\n" +
 	"\breusable\x18\x04 \x03(\tR\breusable\x12\x15\n" +
 	"\x06new_ca\x18\x05 \x01(\bR\x05newCa\x12\x14\n" +
-	"\x05names\x18\x06 \x03(\tR\x05names2\xf8\x03\n" +
+	"\x05names\x18\x06 \x03(\tR\x05names\x12\x1a\n" +
+	"\bstranded\x18\a \x03(\tR\bstranded2\xf8\x03\n" +
 	"\aMembers\x12;\n" +
 	"\x06Invite\x12\x17.conch.v1.InviteRequest\x1a\x18.conch.v1.InviteResponse\x12M\n" +
 	"\fInviteClient\x12\x1d.conch.v1.InviteClientRequest\x1a\x1e.conch.v1.InviteClientResponse\x12[\n" +
