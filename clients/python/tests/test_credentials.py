@@ -164,6 +164,12 @@ def test_a_remote_client_is_not_told_to_start_a_peer(credential):
             conch.Conch(f"127.0.0.1:{closed.getsockname()[1]}", credential=credential)
 
 
+def test_the_peers_port_does_not_blame_the_credential(single):
+    credential = single.invite("--client", "astray")
+    with pytest.raises(conch.NoPeer, match="among themselves.*7420"):
+        conch.Conch(single.listen["a"], credential=credential)
+
+
 def test_a_revoked_credential_ends_holds_and_waits(single, connect, background):
     credential = single.invite("--client", "gone")
     client, other = connect(credential=credential), connect(single.addr["a"])

@@ -52,7 +52,7 @@ func anyCanStop(s view.Status) view.Stop {
 		return view.Stop{Safe: true}
 	}
 	return view.Stop{Unknown: true, Reason: fmt.Sprintf("the credential or address can lead to any member, and %s cannot confirm that each of them could stop. "+
-		"Name one peer with --addr unix:PATH or --addr IP:PORT", s.Name)}
+		"Name one peer with --addr unix:PATH, or with its address for clients, which is --addr IP:7420 unless --serve sets another port", s.Name)}
 }
 
 // settledStatus calls status until judge allows a stop or settleTime has passed, and returns the last result.

@@ -1,12 +1,14 @@
 package ask
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/view"
 )
 
 // The only voter cannot stop, but the command may say so only if that peer was named.
@@ -36,6 +38,25 @@ func TestCanStopNeedsOnePeer(t *testing.T) {
 		p := child.Start(t, child.Self(strings.Fields("status --can-stop "+c.flags)...), strings.Fields(c.env)...)
 		if p.Exits(code); !strings.Contains(p.Printed(), want) {
 			t.Errorf("%+v: got %s, want %q", c, p.Printed(), want)
+		}
+	}
+}
+
+// The address that conch status shows is that of the peers' port.
+func TestPeersPortDoesNotBlameTheCredential(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	f := startFounder(t)
+	env := "CONCH_CREDENTIAL=" + f.secret("invite", "--client", "reboots")
+	_, out, _ := runConch(t, "status", "--json", "--addr", f.socket)
+	var s view.Status
+	if err := json.Unmarshal([]byte(out), &s); err != nil {
+		t.Fatal(err)
+	}
+	for _, line := range []string{"status --can-stop --addr ADDR", "lock x --try --addr ADDR -- true"} {
+		p := child.Start(t, child.Self(strings.Fields(strings.Replace(line, "ADDR", s.Addr, 1))...), env)
+		if p.Exits(exit.NoPeer); !strings.Contains(p.Printed(), "7420") || strings.Contains(p.Printed(), "revoked") {
+			t.Errorf("%s: %s", line, p.Printed())
 		}
 	}
 }

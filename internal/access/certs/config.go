@@ -12,6 +12,10 @@ import (
 	"time"
 )
 
+// JoinProtocol is the name in ALPN of the exchange by which machines join. Only the peers' port of a member
+// agrees to it, so a client can offer it to recognize that port.
+const JoinProtocol = "conch-join"
+
 // checkOwn returns the configuration of a program that brings its own, or why it would let
 // anybody in.
 func checkOwn(c *tls.Config) (*tls.Config, error) {

@@ -23,7 +23,7 @@ import (
 
 const (
 	// The names of the exchange and of gRPC in ALPN.
-	exchangeProtocol = "conch-join"
+	exchangeProtocol = certs.JoinProtocol
 	linkProtocol     = "h2"
 
 	askTime   = 5 * time.Second // for an exchange that waits for nothing

@@ -75,20 +75,7 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 			}
 			return conn, nil
 		}
-		secure := tls.Client(&greeting{Conn: conn}, source.ClientAt(addr, "", protocol))
-		if err := secure.HandshakeContext(ctx); err != nil {
-			conn.Close()
-			if errors.Is(err, fault.ErrNoConnection) {
-				w.refused.Store(&err)
-				return nil, unsent{err}
-			}
-			if errors.Is(err, credential.ErrForeign) {
-				w.refused.Store(&err)
-			}
-			return nil, source.Explain(err)
-		}
-		w.Progress()
-		return &first{Conn: secure, wire: w, http2: protocol == "h2"}, nil
+		return w.handshake(ctx, conn, protocol)
 	}
 	w.direct, w.http = &direct{negotiate: w.negotiate}, &http.Transport{
 		// Connections are encrypted here, so to net/http they are plain ones.
@@ -105,6 +92,33 @@ func DialWith(open func(ctx context.Context, network, addr string) (net.Conn, er
 		w.setHost(addr, source == nil && !IsLoopback(addr))
 	}
 	return w, nil
+}
+
+// handshake starts TLS on a connection, or closes it.
+func (w *Wire) handshake(ctx context.Context, conn net.Conn, protocol string) (net.Conn, error) {
+	protocols := []string{protocol}
+	if w.Invited { // Otherwise the peers' port would refuse the credential as if it were revoked.
+		protocols = append(protocols, certs.JoinProtocol)
+	}
+	secure := tls.Client(&greeting{Conn: conn}, w.certs.ClientAt(w.addr, "", protocols...))
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = conn.Close()
+		if errors.Is(err, fault.ErrNoConnection) {
+			w.refused.Store(&err)
+			return nil, unsent{err}
+		}
+		if errors.Is(err, credential.ErrForeign) {
+			w.refused.Store(&err)
+		}
+		return nil, w.certs.Explain(err)
+	}
+	if secure.ConnectionState().NegotiatedProtocol == certs.JoinProtocol {
+		_ = conn.Close()
+		w.refused.Store(new(errNoAPI))
+		return nil, unsent{errNoAPI}
+	}
+	w.Progress()
+	return &first{Conn: secure, wire: w, http2: protocol == "h2"}, nil
 }
 
 // pingTime is how long a connection of HTTP/2 may be silent before it is pinged, and then again
@@ -242,7 +256,7 @@ func Answer(err error) (code connect.Code, text string) {
 }
 
 // clientPort is the advice for an address at which another kind of server answers.
-const clientPort = "use the peer's socket or its --serve address"
+const clientPort = "use the peer's socket or its --serve address, which has port 7420 by default"
 
 // speaksNoGRPC reports whether an error is one of those that a server of plain HTTP causes. Which one
 // it is depends on timing.

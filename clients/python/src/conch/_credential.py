@@ -19,7 +19,7 @@ from pathlib import Path
 from . import _secret
 from ._address import UNIX, read_text, split
 from ._errors import ConchError, Denied
-from ._tls import new_context
+from ._tls import JOIN_PROTOCOL, new_context
 
 ENV, FILE_ENV = "CONCH_CREDENTIAL", "CONCH_CREDENTIAL_FILE"
 
@@ -125,6 +125,8 @@ def parse(text: str) -> Credential:
 
 def _load(ca: bytes, cert: bytes, key: bytes) -> ssl.SSLContext:
     context = new_context()
+    # Otherwise the peers' port would refuse the credential as if it were revoked.
+    context.set_alpn_protocols(["http/1.1", JOIN_PROTOCOL])
     context.load_verify_locations(cadata=ca)
     with _private_file(_pem(b"CERTIFICATE", cert) + _pem(b"PRIVATE KEY", key)) as path:
         context.load_cert_chain(path)

@@ -11,10 +11,14 @@ from typing import NamedTuple
 from ._address import UNIX, host_and_port
 from ._green import original
 from ._loop import new_socket
-from ._tls import Credentials
+from ._tls import JOIN_PROTOCOL, Credentials
 
 # A connection fails with one of these if it breaks, or if what answers does not speak HTTP.
 BROKEN = (OSError, EOFError, ValueError, asyncio.LimitOverrunError)
+_PEERS_PORT = (
+    "it is the port that peers use among themselves; use the peer's socket or its --serve address,"
+    " which has port 7420 by default"
+)
 
 
 class Target(NamedTuple):
@@ -69,6 +73,9 @@ class Connection:
         connection = cls(target.addr, *await streams)
         try:
             credentials.check_peer(connection._writer.get_extra_info("peercert"))
+            secure = connection._writer.get_extra_info("ssl_object")
+            if secure and secure.selected_alpn_protocol() == JOIN_PROTOCOL:
+                raise OSError(_PEERS_PORT)
             dialed()
         except BaseException:
             connection.close()

@@ -15,6 +15,8 @@ from ._errors import ConchError
 from ._names import Names
 
 _PARTIAL_CHAIN = 0x80000  # An intermediate authority can be trusted. Python 3.9 has no name for it.
+# Only the port that members use among themselves agrees to this protocol in ALPN.
+JOIN_PROTOCOL = "conch-join"
 
 
 @dataclass(frozen=True)
