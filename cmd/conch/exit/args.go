@@ -139,7 +139,11 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		meant, dashes = rest, "-"
 	}
 	var names []string
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			names = append(names, f.Name)
+		}
+	})
 	if nearest := words.Nearest(meant, names); nearest != "" && len(meant) > 2 {
 		return fmt.Errorf("unknown flag: %s%s; did you mean --%s?", dashes, meant, nearest)
 	}

@@ -114,7 +114,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	if exit.Err != nil {
 		fmt.Fprintf(show.Fit(stderr), prefix+"%s\n", secret.Hide(exit.Err.Error()))
 	}
-	if exit.Code == Misused {
+	if exit.Code == Misused && exit.Err != nil { // Without an error, the code is that of the user's command.
 		fmt.Fprintf(stderr, "Try '%s --help'.\n", cmd.CommandPath())
 	}
 	return exit.Code, exit.Signal

@@ -219,7 +219,7 @@ func unknownKey(key string, flags *pflag.FlagSet) error {
 	}
 	names := []string{peersTable}
 	flags.VisitAll(func(flag *pflag.Flag) {
-		if !notInFile(flag.Name) {
+		if !notInFile(flag.Name) && !flag.Hidden {
 			names = append(names, flag.Name)
 		}
 	})
