@@ -24,8 +24,10 @@ package conchgocron
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/go-co-op/gocron/v2"
 
@@ -62,7 +64,10 @@ func Task(m *conch.Mutex, f func(ctx context.Context, token conch.Token) error, 
 }
 
 // elector implements gocron.Elector.
-type elector struct{ latest atomic.Pointer[lead] }
+type elector struct {
+	latest  atomic.Pointer[lead]
+	failure atomic.Pointer[error] // why this scheduler is no candidate, or nil
+}
 
 // lead is one term as the leader.
 type lead struct {
@@ -70,30 +75,69 @@ type lead struct {
 	hold *conch.Hold
 }
 
-// errFollower means that another scheduler leads.
-var errFollower = errors.New("another scheduler leads")
+// errFollower means that another scheduler leads, or that none can while the cluster is out of reach.
+var errFollower = errors.New("this scheduler is waiting for the lead")
 
 // NewElector returns an Elector that is a candidate for the lead with the given name until
 // ctx ends; see conch.Peer.Lead. A job that runs when the lead is lost goes on, and the next
 // leader may start it again.
+//
+// If the Elector cannot be a candidate, as with a credential that lacks the right, IsLeader returns the
+// reason. The Elector logs it to slog.Default once a minute, and tries again until the peer is closed.
 func NewElector(ctx context.Context, peer Peer, name string) gocron.Elector {
 	e := new(elector)
-	go func() {
-		// Once Lead has returned, IsLeader reports that this scheduler does not lead.
-		_ = peer.Mutex(name).Lead(ctx, func(ctx context.Context, hold *conch.Hold) error {
-			e.latest.Store(&lead{ctx, hold})
-			<-ctx.Done()
-			return context.Cause(ctx)
-		})
-	}()
+	go e.campaign(ctx, peer, name)
 	return e
+}
+
+const (
+	retryPause = 5 * time.Second
+	logPause   = time.Minute
+)
+
+// campaign keeps the elector a candidate until ctx ends or the peer is closed.
+func (e *elector) campaign(ctx context.Context, peer Peer, name string) {
+	var logged time.Time
+	for {
+		err := fmt.Errorf("this scheduler cannot lead: %w", e.stand(ctx, peer.Mutex(name)))
+		if e.failure.Store(&err); ctx.Err() != nil {
+			return
+		}
+		if time.Since(logged) >= logPause {
+			slog.Warn("conchgocron: no job is run here", "error", err)
+			logged = time.Now()
+		}
+		if errors.Is(err, conch.ErrClosed) {
+			return
+		}
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// stand makes the elector a candidate, and returns why it has ceased to be one.
+func (e *elector) stand(ctx context.Context, m *conch.Mutex) error {
+	// A refusal comes at once, so a request that lasts has been accepted, even if another scheduler leads.
+	earlier := e.failure.Load()
+	defer time.AfterFunc(retryPause, func() { e.failure.CompareAndSwap(earlier, nil) }).Stop()
+	return m.Lead(ctx, func(ctx context.Context, hold *conch.Hold) error {
+		e.latest.Store(&lead{ctx, hold})
+		<-ctx.Done()
+		return context.Cause(ctx)
+	})
 }
 
 // IsLeader implements gocron.Elector.
 func (e *elector) IsLeader(context.Context) error {
 	// Hold.Context reads the clock, so a process that was paused knows of its loss at once.
-	if l := e.latest.Load(); l == nil || l.hold.Context().Err() != nil || l.ctx.Err() != nil {
-		return errFollower
+	if l := e.latest.Load(); l != nil && l.hold.Context().Err() == nil && l.ctx.Err() == nil {
+		return nil
 	}
-	return nil
+	if err := e.failure.Load(); err != nil {
+		return *err
+	}
+	return errFollower
 }
