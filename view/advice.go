@@ -60,7 +60,7 @@ func (j *Job) stateAdvice(now time.Time) Advice {
 		return Advice{a.What, []Action{{"To resume it", "conch jobs resume " + words.LockForShell(j.Name)}}}
 	case j.State == JobHung && j.Running != nil:
 		what := fmt.Sprintf("%s hangs: it has been running on %s for %s.", j.Name, j.Running.Host(), age.Format(j.Running.Took))
-		if j.Running.underCommand() {
+		if j.Running.StopsOnUnlock() {
 			what += " To limit its runs, use --max-time."
 		}
 		return Advice{What: what}

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -28,31 +29,70 @@ func (h *Holder) nextStep(lock, to, reason string, now time.Time) Action {
 	}
 }
 
+// endRun is nextStep for the hold of an open run. After a forced unlock, conch lock kills its command, but a
+// program that takes the lock itself could go on beside the next run. So its process has to end first.
+func (h *Holder) endRun(run *Run, lock, to, reason string, now time.Time) Action {
+	if run.StopsOnUnlock() {
+		return h.nextStep(lock, to, reason, now)
+	}
+	to += ", " + run.endProcess()
+	if !h.IsReservation() || h.Reservation.RenewedRecently(now) {
+		return Action{To: to}
+	}
+	// The process may have ended already, and left its long lease behind.
+	return Action{to + ". Only if its work has stopped", h.nextStep(lock, to, reason, now).Command}
+}
+
+// endProcess is the advice for a run that a forced unlock may not stop.
+func (r *Run) endProcess() string {
+	return fmt.Sprintf("end the job's process %s, because a forced unlock stops no thread", whereabouts(r.By))
+}
+
+// whereabouts says where to find the process that has a label. Only a default label names the machine.
+func whereabouts(label string) string {
+	if m := defaultLabel.FindStringSubmatch(label); m != nil {
+		return "on " + m[1]
+	}
+	return fmt.Sprintf("with the label %q", label)
+}
+
 // NextStep says what to do next to take the lock from its holder. It returns the zero value if no holder
 // answers, or if the hold is about to end. The step is meant for people, and its wording may change.
-func (l *Lock) NextStep(now time.Time) Action {
-	h := l.Holder
-	if h == nil || h.Silent || h.Ended != "" && h.Reservation == nil {
+func (l *Lock) NextStep(now time.Time) Action { return l.NextStepFor(nil, now) }
+
+// NextStepFor is NextStep for a caller that knows the OpenRun of the lock's job, which may be nil.
+func (l *Lock) NextStepFor(run *Run, now time.Time) Action {
+	const stuck, reason = "If the holder is stuck", "TEXT"
+	switch h := l.Holder; {
+	case h == nil, h.Silent, h.Ended != "" && h.Reservation == nil:
 		return Action{}
+	case run != nil:
+		return h.endRun(run, l.Name, stuck, reason, now)
+	case withPath.MatchString(h.Label):
+		return h.nextStep(l.Name, stuck, reason, now)
+	default:
+		return h.nextStep(l.Name, "If a Go or Python program is stuck, end its process, because a forced unlock stops no thread. If any other holder is stuck", reason, now)
 	}
-	return h.nextStep(l.Name, "If the holder is stuck", "TEXT", now)
 }
+
+// OpenRun returns the run that has begun and may still go on: Running or Unknown. It is nil if there is none.
+func (j *Job) OpenRun() *Run { return cmp.Or(j.Running, j.Unknown) }
 
 // NextStep is Lock.NextStep for the lock of a job, and the first step of its Advice. It returns the zero
 // value if the job's state gives no reason to end a hold.
 func (j *Job) NextStep(now time.Time) Action {
 	h := j.holder()
-	switch open := j.Running != nil || j.Unknown != nil; {
-	case j.State == JobPaused && open:
-		return h.nextStep(j.Name, "To end that run", "it is paused", now)
+	switch run := j.OpenRun(); {
+	case j.State == JobPaused && run != nil:
+		return h.endRun(run, j.Name, "To end that run", "it is paused", now)
 	case j.State == JobHung && j.Running != nil:
-		return j.endHungRun("To end this run", now)
+		return h.endRun(run, j.Name, "To end this run", "it hangs", now)
 	case j.Overdue && j.Running != nil: // A run that has begun late does not count as hung.
-		return j.endHungRun("If that run hangs", now)
+		return h.endRun(run, j.Name, "If that run hangs", "it hangs", now)
 	case !h.IsReservation():
 	case j.Unknown != nil:
-		return h.nextStep(j.Name, "To end that run", "it is silent", now)
-	case j.State.Alarming() && !open:
+		return h.endRun(run, j.Name, "To end that run", "it is silent", now)
+	case j.State.Alarming() && run == nil:
 		return h.nextStep(j.Name, "To end the reservation", "the job has to run", now)
 	}
 	return Action{}
@@ -62,18 +102,9 @@ func (j *Job) NextStep(now time.Time) Action {
 func (j *Job) holder() *Holder {
 	h := &Holder{Token: j.Token, Reservation: j.Reservation}
 	if r := j.Reservation; r != nil {
-		if h.Ended = r.Ended; j.Running == nil && j.Unknown == nil {
+		if h.Ended = r.Ended; j.OpenRun() == nil {
 			h.Token = r.Token
 		}
 	}
 	return h
-}
-
-// endHungRun offers a forced unlock only under conch lock, which then kills its command. A program that
-// takes the lock itself could go on beside the next run.
-func (j *Job) endHungRun(to string, now time.Time) Action {
-	if j.Running.underCommand() {
-		return j.holder().nextStep(j.Name, to, "it hangs", now)
-	}
-	return Action{To: fmt.Sprintf("%s, end the job's process on %s, because a forced unlock stops no thread", to, j.Running.Host())}
 }

@@ -8,49 +8,99 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// A lock and its job agree on the next step. They repeat no unlock, and offer --now only for a silent owner.
-func TestNextStepFollowsTheReservation(t *testing.T) {
+// A lock and its job agree on the next step, for each kind of holder, kind of hold and state of the job. They
+// repeat no unlock, and offer --now only for a silent owner. A library's process always has to end first.
+func TestNextStep(t *testing.T) {
 	const unlock, wait, free = "conch unlock x --force --token 7 ", "conch why x", "conch unlock x --force --token 7 --reason 'its work has stopped' --now"
-	now, run := time.Now(), &view.Run{By: "web1"}
-	for name, c := range map[string]struct {
-		token  uint64
-		silent time.Duration
-		ended  string
-		want   string
+	now := time.Now()
+	reserved := func(token uint64, silent time.Duration, ended string) view.Holder {
+		r := &view.Reservation{Token: 7, Renewed: now.Add(-silent), Until: now.Add(time.Minute), Ended: ended}
+		return view.Holder{Token: token, Ended: ended, Reservation: r}
+	}
+	holds := map[string]struct {
+		holder           view.Holder
+		command, library string // how the advised command begins for such a holder
 	}{
-		"live":             {7, time.Second, "", unlock},
-		"silent":           {7, time.Minute, "", unlock},
-		"step":             {9, time.Minute, "", unlock},
-		"live and ended":   {7, 20 * time.Second, "by force", wait},
-		"silent and ended": {7, time.Minute, "by force", free},
-		"ended step":       {9, time.Minute, "by force", wait},
-	} {
-		r := &view.Reservation{Token: 7, Renewed: now.Add(-c.silent), Until: now.Add(time.Minute), Ended: c.ended}
-		l := view.Lock{Name: "x", Holder: &view.Holder{Token: c.token, Ended: c.ended, Reservation: r}}
-		steps := []view.Action{l.NextStep(now)}
-		jobs := []view.Job{
-			{State: view.JobHung, Running: run, Token: c.token},
-			{State: view.JobOverdue, Overdue: true, Running: run, Token: c.token},
-			{State: view.JobPaused, Pause: new(view.Pause), Running: run, Token: c.token},
+		"plain":                  {view.Holder{Token: 7}, unlock, ""},
+		"live lease":             {reserved(7, time.Second, ""), unlock, ""},
+		"silent lease":           {reserved(7, time.Minute, ""), unlock, unlock},
+		"step":                   {reserved(9, time.Minute, ""), unlock, ""},
+		"live and ended lease":   {reserved(7, 20*time.Second, "by force"), wait, ""},
+		"silent and ended lease": {reserved(7, time.Minute, "by force"), free, free},
+		"ended step":             {reserved(9, time.Minute, "by force"), wait, ""},
+	}
+	holders := map[string]struct {
+		run     view.Run
+		process string // where the process is that has to end; empty under conch lock
+	}{
+		"command with a path":    {view.Run{By: "me@web1 (process 7, /bin/job)", Program: "job"}, ""},
+		"command with arguments": {view.Run{By: "nightly", Program: "job #12ab"}, ""},
+		"Python":                 {view.Run{By: "me@web1 (process 7, job.py)", Program: "job.py"}, "on web1"},
+		"Go":                     {view.Run{By: "me@web1 (process 7, job)", Program: "job"}, "on web1"},
+		"conch hold":             {view.Run{By: "me@web1 (process 7, conch hold)", Program: "conch hold"}, "on web1"},
+		"JSON client":            {view.Run{By: "nightly"}, `with the label "nightly"`},
+	}
+	for hold, h := range holds {
+		for holder, c := range holders {
+			t.Run(hold+"/"+holder, func(t *testing.T) {
+				want := h.command
+				if c.process != "" {
+					want = h.library
+				}
+				for _, j := range jobsWith(&c.run, &h.holder) {
+					steps := []view.Action{(&view.Lock{Name: "x", Holder: &h.holder}).NextStepFor(j.OpenRun(), now)}
+					if j.Overdue || j.Pause != nil || j.Unknown != nil && h.holder.IsReservation() {
+						steps = append(steps, j.Advice(now).Steps[0])
+					}
+					for _, step := range steps {
+						checkStep(t, j.State, step, want, c.process)
+					}
+					if text := j.Explain(now); strings.Count(text, "conch unlock")+strings.Count(text, wait) > 1 {
+						t.Errorf("%s: several steps: %s", j.State, text)
+					}
+					stop, unlocks := j.StopEverywhere(), c.process == "" && h.holder.Ended == ""
+					if strings.Contains(stop.Command, "unlock") != unlocks || !strings.Contains(stop.To, c.process) {
+						t.Errorf("%s: %+v", j.State, stop)
+					}
+				}
+			})
 		}
-		if c.token == r.Token {
-			jobs = append(jobs, view.Job{State: view.JobUnknown, Unknown: run, Token: c.token}, view.Job{State: view.JobOverdue})
+		checkStep(t, "no job", (&view.Lock{Name: "x", Holder: &h.holder}).NextStep(now), h.command, "")
+		if idle := (view.Job{Name: "x", State: view.JobOverdue, Reservation: h.holder.Reservation}); h.holder.IsReservation() {
+			checkStep(t, idle.State, idle.Advice(now).Steps[0], h.command, "")
 		}
-		for _, j := range jobs {
-			j.Name, j.Reservation = "x", r
-			steps = append(steps, j.Advice(now).Steps[0])
-			if text := j.Explain(now); strings.Count(text, "conch unlock")+strings.Count(text, wait) != 1 {
-				t.Errorf("%s: %s", name, text)
-			}
-			if stop := j.StopEverywhere(); c.ended != "" && stop.Command != "conch jobs pause x" {
-				t.Errorf("%s: %+v", name, stop)
-			}
-		}
-		for i, step := range steps {
-			if !strings.HasPrefix(step.Command, c.want) || strings.Contains(step.Command, "--now") != (c.want == free) {
-				t.Errorf("%s, view %d: got %+v, want %s", name, i, step, c.want)
-			}
-		}
+	}
+}
+
+// jobsWith returns a job in each state that it can have with an open run.
+func jobsWith(run *view.Run, h *view.Holder) []view.Job {
+	jobs := []view.Job{
+		{State: view.JobRunning, Running: run},
+		{State: view.JobHung, Overdue: true, Running: run},
+		{State: view.JobOverdue, Overdue: true, Running: run},
+		{State: view.JobFailed, Failing: true, Failure: new(view.Failure), Running: run},
+		{State: view.JobFailed, Failing: true, Failure: new(view.Failure), Unknown: run},
+		{State: view.JobPaused, Pause: new(view.Pause), Running: run},
+		{State: view.JobPaused, Pause: new(view.Pause), Unknown: run},
+		{State: view.JobUnknown, Unknown: run},
+	}
+	for i := range jobs {
+		jobs[i].Name, jobs[i].Token, jobs[i].Reservation = "x", h.Token, h.Reservation
+	}
+	return jobs
+}
+
+func checkStep(t *testing.T, state view.JobState, step view.Action, command, process string) {
+	t.Helper()
+	frees := strings.Contains(step.Command, "--now")
+	needsCondition := frees || process != "" && command != ""
+	switch {
+	case !strings.HasPrefix(step.Command, command), (step.Command == "") != (command == ""), frees != strings.Contains(command, "--now"):
+		t.Errorf("%s: got %+v, want the command %q", state, step, command)
+	case strings.Contains(step.To, "end the job's process "+process) != (process != ""):
+		t.Errorf("%s: got %+v, want the process %q", state, step, process)
+	case needsCondition && !strings.HasSuffix(step.To, "Only if its work has stopped"):
+		t.Errorf("%s: %+v lacks its condition", state, step)
 	}
 }
 

@@ -150,3 +150,18 @@ func TestAdviceOfOtherCommands(t *testing.T) {
 	m.run(0, m.offers("conch jobs own")[0])
 	m.says(0, "echo done | "+program+"; conch jobs own --check", `"acquired"`)
 }
+
+// No command offers a forced unlock for the run of a program that takes its lock itself.
+func TestAdviceForALibrary(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	m := newNetwork(t, 1).web(1)
+	m.peer("init --local")
+	m.start("exec conch hold own --once k --lease 1h").Await(`"acquired"`)
+	for _, line := range []string{"conch why own", "! conch jobs pause own --wait 3s", "conch jobs own"} {
+		if said := m.run(0, line); !strings.Contains(said, "end the job's process on ") || strings.Contains(said, "conch unlock") {
+			t.Errorf("%s: %s", line, said)
+		}
+	}
+	m.says(0, "conch unlock own --force --reason test", "warning: a forced unlock stops no thread")
+}

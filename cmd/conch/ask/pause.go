@@ -38,7 +38,7 @@ func pauseCommand() *cobra.Command {
 			"A paused job raises no alarm. Without --for, conch jobs warns of the pause after seven days.\n\n" +
 			"If the job is running, the pause is stored at once, and the command then waits for the run to\n" +
 			"end. If that wait times out, the pause stands. To stop a job everywhere, pause it with\n" +
-			"--no-wait, and then end its run with conch unlock --force.\n\n" + editHelp,
+			"--no-wait, and then end its run. conch why says how.\n\n" + editHelp,
 		Example: "  conch jobs pause export --for 2h --reason 'the database is being moved'\n" +
 			"  conch jobs pause export --no-wait && conch unlock export --force --token 17 --reason 'it does harm'",
 		Args: cobra.MatchAll(exit.Args("a job"), o.check, func(cmd *cobra.Command, _ []string) error {
@@ -125,8 +125,8 @@ func (o *pauseOptions) store(ctx context.Context, cmd *cobra.Command, c *client.
 // awaitRun waits until the run that was in progress when the pause was stored has ended.
 func (o *pauseOptions) awaitRun(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
 	cmd.PrintErrf("The pause of %s is stored, so no further run begins. Waiting for the current run or reservation to end.\n", o.lock)
-	v, _ := exit.Within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, o.lock) })
-	show.NextStep(cmd.ErrOrStderr(), v.Lock(o.lock), v.At) // After an error, the view has no holder.
+	v, jobs, _ := lookWithJobs(ctx, c, o.lock, true)
+	show.NextStep(cmd.ErrOrStderr(), v.Lock(o.lock), show.OpenRun(jobs.Jobs), v.At) // After an error, the view has no holder.
 	_, err := c.PauseJob(ctx, o.lock, 0, o.length, o.request)
 	switch {
 	case err == nil:

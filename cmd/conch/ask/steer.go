@@ -68,6 +68,8 @@ func Unlock() *cobra.Command {
 		Long: "Take a lock away from its holder, on any machine. The holder is told, and its lease is no\n" +
 			"longer renewed. The next waiter gets the lock when the holder has released it or the lease\n" +
 			"has ended, and never before. The peers record this in audit.log, in their state directories.\n\n" +
+			"conch lock stops its command, but a forced unlock stops no thread of a Go or Python program. If\n" +
+			"such a program is stuck, end its process instead, or it may go on beside the next holder.\n\n" +
 			"If the holder's peer is down, you do not need this command: the lease ends by itself.\n\n" +
 			"A command with --lease is told to stop within 10 seconds, and then releases the lock. If the owner\n" +
 			"of a lock from --lease or conch acquire is dead, the lock stays reserved for the rest of its time.\n" +
@@ -116,9 +118,14 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	if o.token == 0 {
 		exit.Ignored(cmd, "if it is 0: the current hold is ended, whatever its token", "token")
 	}
+	run, known := o.openRun(cmd.Context(), c)
 	h, err := o.forceUnlock(cmd.Context(), c)
 	if err != nil {
 		return steered(c, err)
+	}
+	if !known || run != nil && !run.StopsOnUnlock() {
+		exit.Warn(cmd, "a forced unlock stops no thread, so a Go or Python job may go on beside the next run. Make sure that the process of %s has ended",
+			cmp.Or(h.Label, "the holder"))
 	}
 	if h.Reservation == nil {
 		exit.Ignored(cmd, "for a lock that is not reserved: the lock is free when its lease has ended", "now")
@@ -132,7 +139,7 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	if h.Reservation != nil {
 		fmt.Fprintln(cmd.OutOrStdout(), o.endedReservation(h))
 		if !o.now {
-			show.NextStep(cmd.OutOrStdout(), view.Lock{Name: o.lock, Holder: &h}, time.Now())
+			show.NextStep(cmd.OutOrStdout(), view.Lock{Name: o.lock, Holder: &h}, run, time.Now())
 		}
 		return nil
 	}
@@ -145,6 +152,15 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "%s: ending the hold of %s at peer %s, with token %d. %s is free %s.\n", o.lock, cmp.Or(h.Label, "a client"), h.Peer, h.Token, what, when)
 	return nil
+}
+
+// openRun returns the open run of the lock's job, or nil. It waits only briefly, because an unlock may be urgent.
+func (o *steerOptions) openRun(ctx context.Context, c *client.Client) (run *view.Run, known bool) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	list := jobsBeside(ctx, c, o.lock)
+	run = show.OpenRun(list.Jobs)
+	return run, run != nil || !list.Stale
 }
 
 // forceUnlock makes the call. A reservation cannot change until the lease of a killed step has ended, so a

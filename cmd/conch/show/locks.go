@@ -150,7 +150,7 @@ func Why(out io.Writer, v *view.View, name string, jobs ...view.Job) {
 		fmt.Fprintf(out, "%s is not held%s\n", name, asFar(v))
 	}
 	if mayBeStuck(&l) && !slices.ContainsFunc(jobs, func(j view.Job) bool { return j.NextStep(v.At).To != "" }) {
-		NextStep(out, l, v.At)
+		NextStep(out, l, OpenRun(jobs), v.At)
 	}
 	if l.Holder == nil && l.Lent == nil && (len(l.Waiters) > 0 || l.Blocked != "") {
 		fmt.Fprintln(out, l.Explain(v.At))
@@ -200,10 +200,22 @@ func whyReserved(out io.Writer, v *view.View, l *view.Lock) {
 }
 
 // NextStep writes what to do next to take a lock from its holder, if there is anything to do.
-func NextStep(out io.Writer, l view.Lock, now time.Time) {
-	if next := l.NextStep(now); next.To != "" {
-		fmt.Fprintf(out, "%s: %s\n", next.To, next.Command)
+// The run is as in view.Lock.NextStepFor.
+func NextStep(out io.Writer, l view.Lock, run *view.Run, now time.Time) {
+	switch next := l.NextStepFor(run, now); {
+	case next.Command != "":
+		fmt.Fprintf(out, "%s: %s\n", Text(next.To), next.Command)
+	case next.To != "":
+		fmt.Fprintf(out, "%s.\n", Text(next.To))
 	}
+}
+
+// OpenRun returns the open run in a list that has at most the job of one lock, or nil.
+func OpenRun(jobs []view.Job) *view.Run {
+	if len(jobs) == 0 {
+		return nil
+	}
+	return jobs[0].OpenRun()
 }
 
 // mayBeStuck reports whether a lock is reserved, or others wait for a single holder that is no leader.
