@@ -24,6 +24,7 @@ END
 chmod +x scheduler
 block 'lead unit' | sed "s,/usr/bin/conch,$(command -v conch),; s,/usr/local/bin,$PWD," >units/scheduler.service
 grep -v KillMode units/scheduler.service >units/careless.service
+sed "s, -- , --health-interval 1s --health-cmd 'cd $PWD; test ! -e sick \\&\\& touch passed' -- ," units/scheduler.service >units/checked.service
 echo '[Unit]' >units/basic.target
 SYSTEMD_UNIT_PATH=$PWD/units SYSTEMD_GENERATOR_PATH=$PWD/empty SYSTEMD_ENVIRONMENT_GENERATOR_PATH=$PWD/empty \
 	/lib/systemd/systemd --user --unit basic.target --log-target console >systemd.log 2>&1 &
@@ -50,6 +51,31 @@ systemctl --user stop scheduler
 [ -e finished ] || fail "the task was ended"
 prints '=inactive' systemctl --user show -p ActiveState scheduler
 conch lock scheduler --try -- true
+
+step "a service that fails its health checks is replaced, while the unit stays active"
+rm begun
+systemctl --user start checked
+soon test -s begun -a -e passed
+main=$(systemctl --user show -p MainPID checked)
+rm begun
+touch sick
+soon test -s begun
+rm sick passed
+soon test -e passed
+prints "$main" systemctl --user show -p MainPID checked
+systemctl --user stop checked
+
+step "health checks do not cut a stop short"
+rm -f begun go finished passed
+systemctl --user start checked
+soon test -s begun -a -e passed
+systemctl --user stop --no-block checked
+touch sick
+sleep 7
+touch go
+systemctl --user stop checked
+[ -e finished ] || fail "the task was ended"
+prints '=success' systemctl --user show -p Result checked
 
 step "without KillMode=mixed, the task is lost"
 stop_in_task careless

@@ -34,6 +34,8 @@ stop() {
 	run="conch lock $lock"
 	case $1 in
 	--*) run+=" $1" ;;
+	output) run+=' --once key --keep-output' ;;
+	health) run="conch lead $lock --health-cmd true --health-interval 1s" ;;
 	lead) run="conch lead $lock" ;;
 	step) conch acquire "$lock" --owner pipeline --for 5m && run+=' --owner pipeline' ;;
 	user) run="$as_nobody $run" ;;
@@ -71,10 +73,11 @@ try() {
 }
 
 # tree NAME TEST COMMAND WAY... wants the test to succeed after a stop in each of the ways. A way with "!"
-# is a known limit, where the test fails. The stops mostly wait, so several run at a time.
+# is a known limit, where the test fails. The stops mostly wait, so several run at a time. With
+# --keep-output, each tree must stop as it does in its first way, which is "lock" or "!lock".
 tree() {
 	local way
-	for way in "${@:4}"; do
+	for way in "${@:4}" "${4/lock/output}"; do
 		while [ "$(jobs -rp | wc -l)" -ge 6 ]; do sleep 0.2; done
 		try "${@:1:3}" "$way" &
 		tried=$((tried + 1))
@@ -82,7 +85,7 @@ tree() {
 }
 
 tried=0 finishes='-e ok' stops='! -e bad' job='python3 job.py' gunicorn='gunicorn -b unix:sock job:web'
-as_root=(lock lead --lease=5m step --on-ask=TERM terminal script)
+as_root=(lock lead health --lease=5m step --on-ask=TERM terminal script)
 all=("${as_root[@]}" user)
 tree 'timeout > rollback' "$finishes" "timeout 1h $job rollback" "${all[@]}"
 tree 'sudo > rollback' "$finishes" "sudo $job rollback" "${as_root[@]}"
