@@ -184,7 +184,7 @@ func TestChaptersJobs(t *testing.T) {
 	t.Parallel()
 	shell := shellAtB(t)
 	shell("cd ../..")
-	keepConsoles(t, "../../docs/jobs.md", 4, shell)
+	keepConsoles(t, "../../docs/jobs.md", 5, shell)
 	keepConsoles(t, "../../docs/leaders.md", 1, shell)
 }
 

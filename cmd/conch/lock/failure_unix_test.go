@@ -53,6 +53,8 @@ func TestRetryNeedsEmptyInput(t *testing.T) {
 		cmd := child.Self("lock", job, "--addr", addr, "--schedule", "@yearly", "--attempts", "2", "--retry-after", "1ms", "--", "sh", "-c", "echo try; exit 3")
 		var err error
 		switch job {
+		case "null":
+			cmd.Stdin, err = os.Open(os.DevNull)
 		case "cron":
 			cmd.Stdin = strings.NewReader("")
 		case "pipe":
