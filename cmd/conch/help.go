@@ -46,7 +46,7 @@ func overview(root *cobra.Command) string {
 	fmt.Fprintf(&text, "%s\n\nUsage:\n  conch COMMAND [flags]\n", fit(root.Long, helpWidth()))
 	for _, group := range []struct{ title, commands string }{
 		{"Set up a cluster", "init join invite remove status"},
-		{"Use locks", "lock acquire release lead jobs locks why unlock ui"},
+		{"Use locks", "lock acquire release lead jobs alerts locks why unlock ui"},
 		{"Keep job records and notes safe", "backup restore"},
 		{"See how it works", "demo play"},
 	} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/conchlock/conch/cmd/conch/alerts"
 	"github.com/conchlock/conch/cmd/conch/ask"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/lock"
@@ -58,7 +59,7 @@ func rootCommand() *cobra.Command {
 		root.AddCommand(commands...)
 	}
 	add("Start here",
-		setup.Init(peer.Run), setup.Join(peer.Run), lock.Lock(), ask.Status(), ask.Jobs())
+		setup.Init(peer.Run), setup.Join(peer.Run), lock.Lock(), ask.Status(), ask.Jobs(), alerts.Command())
 	add("Use locks",
 		lock.Acquire(), lock.Renew(), lock.Release(), lock.Hold(), lock.Lead(), ask.Leader(), ask.Note(), ask.Locks(), ask.Why(), ask.Ask(), ask.Unlock(), ask.UI())
 	add("Manage the cluster",

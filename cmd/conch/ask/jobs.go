@@ -17,8 +17,8 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
@@ -31,6 +31,7 @@ type jobsOptions struct {
 	viewOptions
 	check   bool
 	runs    bool
+	expect  settings.Expect
 	ifEmpty error // If it is set, it takes the place of an empty list.
 }
 
@@ -55,29 +56,44 @@ func Jobs() *cobra.Command {
 			"never does. For an earlier alarm, use WithHungAfter in Go or hung_after in Python, which let\n" +
 			"the run go on, or conch lock --max-time, which ends the command.\n\n" +
 			"With --runs, list the runs of the job whose whole name is PREFIX: its last 100 successes, its\n" +
-			"latest failure, and the scheduled times without a success. The exit code is 1 if there is no\n" +
-			"such job.\n\n" +
-			"Conch stores neither a job's command nor its output. Look for both on the machine that ran\n" +
-			"the job: in the crontab and cron's mail, or in the journal. To run a job again, use\n" +
-			"conch lock --rerun.\n\n" +
+			"last ten failures, and the scheduled times without a success. The exit code is 1 if there is\n" +
+			"no such job.\n\n" +
+			"If the job has conch lock --keep-output, --runs also shows the end of a failed run's output.\n" +
+			"Otherwise look in cron's mail or the journal on the machine that ran the job. Conch does not\n" +
+			"store a job's command. To run a job again, use conch lock --rerun.\n\n" +
 			"With --check, the exit code is 1 if a job is hung, failed or overdue, or if no job begins\n" +
 			"with PREFIX. Standard error then says what to do. The exit code is 2 if the list may be\n" +
-			"incomplete, because too few voters answer. It is 69 if no peer answers.",
-		Example: "  conch jobs\n  conch jobs billing/ --json\n  conch jobs report --runs\n  conch jobs --check",
+			"incomplete, because too few voters answer. It is 69 if no peer answers.\n\n" +
+			"Conch learns of a job at its first start, and the prefix backup also matches backup-logs.\n" +
+			"To notice that backup has never started, add --expect backup. To get one message for each\n" +
+			"problem, use conch alerts.",
+		Example: "  conch jobs\n  conch jobs billing/ --json\n  conch jobs report --runs\n  conch jobs --check --expect report",
 		Args: cobra.MatchAll(pointToRerun, exit.ArgsUpTo(1), func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				o.lock = args[0]
 			}
 			return algo.CheckText("the prefix", o.lock)
-		}, o.checkRuns),
+		}, o.checkRuns, o.checkExpect),
 		RunE: o.local.Asking(o.runJobs),
 	}
 	o.local.Add(cmd)
 	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON")
 	cmd.Flags().BoolVar(&o.check, "check", false, "exit with 1 if a job is hung, failed or overdue, for monitoring")
 	cmd.Flags().BoolVar(&o.runs, "runs", false, "list the runs of one job")
+	o.expect.Add(cmd)
 	cmd.AddCommand(pauseCommand(), resumeCommand(), forgetCommand())
 	return cmd
+}
+
+func (o *jobsOptions) checkExpect(*cobra.Command, []string) error {
+	switch {
+	case len(o.expect) == 0:
+	case o.runs:
+		return errors.New("--runs and --expect contradict each other: use only one")
+	case !o.check:
+		return errors.New("--expect needs --check, which turns a missing job into exit code 1")
+	}
+	return o.expect.Check(o.lock)
 }
 
 // pointToRerun answers those who expect a subcommand that runs a job.
@@ -105,6 +121,9 @@ func (o *jobsOptions) runJobs(cmd *cobra.Command, c *client.Client) error {
 		return o.ifEmpty
 	}
 	alarms, advice := show.Advice(&list)
+	for i, missing := range show.MissingJobs(&list, o.expect) { // These come first, because the table lacks them.
+		alarms = slices.Insert(alarms, i, missing.Text)
+	}
 	if !o.check || list.Stale { // A stale list may show trouble that is over.
 		alarms, advice = nil, append(alarms, advice...)
 	}
@@ -144,19 +163,13 @@ func (o *jobsOptions) printList(to io.Writer, list *view.Jobs, advice []string) 
 
 // doubt returns why a list without an alarm does not prove that all is well, or nil.
 func (o *jobsOptions) doubt(list *view.Jobs) error {
-	var unknown []string
-	for i := range list.Jobs {
-		if j := &list.Jobs[i]; lacksSchedule(j) {
-			unknown = append(unknown, j.Name)
+	for _, d := range show.JobDoubts(list, o.lock) {
+		switch {
+		case o.check && d.Kind == show.NoJobs:
+			return exit.With(exit.False, errors.New(d.Text))
+		case o.check, d.Kind == show.JobsIncomplete:
+			return exit.With(exit.Unknown, errors.New(d.Text))
 		}
-	}
-	switch {
-	case list.Incomplete != "":
-		return exit.With(exit.Unknown, fmt.Errorf("the list may be incomplete: %s", list.Incomplete))
-	case o.check && len(unknown) > 0:
-		return exit.With(exit.Unknown, fmt.Errorf("peer %s cannot read the schedule of %s: upgrade it, or ask another peer", list.Peer, words.List(unknown)))
-	case o.check && len(list.Jobs) == 0 && o.lock != "":
-		return exit.With(exit.False, fmt.Errorf("no job whose name begins with %q has ever run", o.lock))
 	}
 	return nil
 }
@@ -173,15 +186,6 @@ func jobsBeside(ctx context.Context, c *client.Client, lock string) *view.Jobs {
 	}
 	list.Jobs = slices.DeleteFunc(list.Jobs, func(j view.Job) bool { return lock != "" && j.Name != lock })
 	return &list
-}
-
-// lacksSchedule reports whether a job has run on a schedule that the peer does not understand.
-func lacksSchedule(j *view.Job) bool {
-	if j.Success == nil || j.Schedule != "" {
-		return false
-	}
-	_, scheduled := period.Parse(j.Success.Key)
-	return scheduled
 }
 
 // forgetCommand returns conch jobs forget.

@@ -1,0 +1,281 @@
+package alerts
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/view"
+)
+
+const (
+	minute = time.Minute
+	hour   = time.Hour
+	day    = 24 * hour
+)
+
+func at(d time.Duration) time.Time { return time.Date(2026, 12, 1, 3, 0, 0, 0, time.UTC).Add(d) }
+
+// scene is what a peer answers. Its cluster is healthy, and has the job "report".
+type scene struct {
+	scope
+	status view.Status
+	list   view.Jobs
+	job    view.Job
+}
+
+type fact func(*scene)
+
+func surveyOf(d time.Duration, facts ...fact) *survey {
+	s := scene{list: view.Jobs{At: at(d)}, job: view.Job{Name: "report"}}
+	s.status.Name = "a"
+	s.status.Health = view.Health{Ready: true, Majority: true, Voters: []view.Voter{{Name: "a", Votes: true}, {Name: "c", Votes: true}}}
+	for _, f := range facts {
+		f(&s)
+	}
+	if s.job.State = view.StateOf(&s.job); s.job.Name != "" {
+		s.list.Jobs = append(s.list.Jobs, s.job)
+	}
+	return s.survey(&s.status, &view.View{}, &s.list)
+}
+
+func runAt(d time.Duration) *view.Run { return &view.Run{At: at(d), By: "web1", Took: time.Second} }
+
+func failed(since time.Duration) fact {
+	return func(s *scene) {
+		s.job.Failing, s.job.Failure = true, &view.Failure{Run: *runAt(since), Error: "disk full", Since: at(since)}
+	}
+}
+
+func succeeded(d time.Duration) fact {
+	return func(s *scene) { s.job.Failing, s.job.Success = false, runAt(d) }
+}
+
+func attempts(used, of int) fact {
+	return func(s *scene) { s.job.AttemptsUsed, s.job.Attempts = used, of }
+}
+
+func due(d time.Duration) fact {
+	return func(s *scene) { s.job.Overdue, s.job.Due = true, at(d) }
+}
+
+func paused(overlong bool) fact {
+	return func(s *scene) { s.job.Pause = &view.Pause{By: "ops", Overlong: overlong} }
+}
+
+func warning(kind view.ProblemKind, text string) fact {
+	return func(s *scene) {
+		s.status.Health.Problems = append(s.status.Health.Problems, view.Problem{Kind: kind, Subject: "c", Text: text})
+	}
+}
+
+func failedJobs(n int, pattern string) fact {
+	return func(s *scene) {
+		for i := range n {
+			s.list.Jobs = append(s.list.Jobs, view.Job{Name: fmt.Sprintf(pattern, i), State: view.JobFailed, Failing: true, Failure: &view.Failure{}})
+		}
+	}
+}
+
+func running(d time.Duration) fact { return func(s *scene) { s.job.Running = runAt(d) } }
+func missed(d time.Duration) fact  { return func(s *scene) { s.job.LastMissed = at(d) } }
+func oldWarning(text string) fact {
+	return func(s *scene) { s.status.Health.Warnings = []string{text} }
+}
+func unknown(s *scene)         { s.job.Unknown = runAt(0) }
+func exhausted(s *scene)       { s.job.ExhaustedKeys, s.job.ExhaustedKey = 1, "v1" }
+func unlisted(s *scene)        { s.job.Name = "" }
+func incomplete(s *scene)      { s.list.Incomplete = "a record is damaged" }
+func expected(s *scene)        { s.expect = []string{"report"} }
+func prefixed(s *scene)        { s.prefix = "rep" }
+func otherPeer(s *scene)       { s.status.Name = "b" }
+func otherCredential(s *scene) { s.access = "limited" }
+func voterDown(s *scene)       { s.status.Health.Voters[1] = view.Voter{Name: "c", State: view.MemberDown} }
+
+// step is a start of conch alerts, and a pattern for its whole message.
+type step struct {
+	first, second *survey
+	want          string
+}
+
+func sends(want string, d time.Duration, facts ...fact) step {
+	return step{surveyOf(d, facts...), surveyOf(d, facts...), want}
+}
+
+func silent(d time.Duration, facts ...fact) step { return sends("", d, facts...) }
+
+func wantText(t *testing.T, when, got, pattern string) {
+	t.Helper()
+	if !regexp.MustCompile("^(?:" + pattern + ")\n?$").MatchString(got) {
+		t.Fatalf("%s: got %q, want %q", when, got, pattern)
+	}
+}
+
+func play(t *testing.T, stories map[string][]step) {
+	for name, steps := range stories {
+		t.Run(name, func(t *testing.T) {
+			var note []byte
+			for i, s := range steps {
+				text, next := decide(note, s.first, s.second)
+				wantText(t, fmt.Sprint("step ", i+1), text, s.want)
+				if retry, _ := decide(padded(note, len(next)), s.first, s.second); retry != text {
+					t.Fatalf("step %d: after a failed delivery, the message is %q", i+1, retry)
+				}
+				if note = next; len(note) > conch.MaxNote {
+					t.Fatalf("step %d: the note has %d bytes", i+1, len(note))
+				}
+			}
+		})
+	}
+}
+
+const (
+	newFailure   = `NEW: report failed on web1 .*disk full.*`
+	stillFailure = `STILL: report failed .*`
+	success      = `OVER: job report has succeeded on web1`
+)
+
+func TestDecideJobs(t *testing.T) {
+	reported := sends(newFailure, minute, failed(0))
+	play(t, map[string][]step{
+		"failure and success": {
+			silent(0), reported, silent(hour, failed(0), otherPeer), silent(2*hour, failed(0), running(hour)),
+			sends(success, 3*hour, succeeded(hour), otherPeer), silent(4*hour, succeeded(hour)),
+		},
+		"reminders": {
+			reported, silent(day, failed(0)), sends(stillFailure, day+minute, failed(0), otherPeer),
+			silent(day+hour, failed(0)), sends(stillFailure, 9*day, failed(0)),
+		},
+		"success and failure between two starts": {reported, sends(newFailure, 2*hour, failed(hour))},
+		"success and no further run":             {reported, sends("NEW: report is overdue.*", 5*hour, succeeded(hour), due(4*hour))},
+		"a rerun hangs": {
+			reported, sends("NEW: report hangs.*", 3*hour, failed(0), running(0), due(2*hour)),
+			silent(4*hour, failed(0), unknown, due(2*hour), otherPeer), silent(5*hour, failed(0), running(0), due(2*hour)),
+		},
+		"an overdue job runs again": {
+			sends("NEW: report is overdue.*", 0, due(0)), silent(hour, running(hour)), silent(hour, unknown),
+			sends(newFailure, 2*hour, failed(hour), due(0)),
+		},
+		"pause": {
+			reported, sends("OVER: job report is paused", hour, failed(0), paused(false)), silent(6*day, failed(0), paused(false)),
+			sends("NEW: report is paused.*resume.*", 8*day, failed(0), paused(true)), sends(newFailure, 8*day, failed(0)),
+		},
+		"forget": {
+			reported, silent(hour, unlisted, otherCredential), silent(hour, unlisted, otherPeer),
+			sends("OVER: job report is no longer listed", hour, unlisted),
+		},
+		"an incomplete list ends nothing": {reported, sends("NEW: the list may be incomplete.*", hour, unlisted, incomplete)},
+		"another key succeeds": {
+			sends(newFailure, minute, failed(0), exhausted), silent(2*hour, failed(0), succeeded(hour), exhausted),
+		},
+		"expected": {
+			sends("NEW: report has never started.*", 0, unlisted, expected), silent(minute, unlisted),
+			sends(newFailure, hour, failed(hour), expected), sends(success, 3*hour, succeeded(2*hour), expected),
+		},
+		"an empty prefix": {sends("NEW: no job whose name.*", 0, unlisted, prefixed), sends("OVER: no job whose name.*", hour, prefixed)},
+		"flaky": {
+			sends("NEW: report has lost runs.*disk full.*", 6*minute, failed(0), succeeded(5*minute), missed(0)),
+			silent(11*minute, failed(10*minute), missed(0)),
+			silent(16*minute, failed(10*minute), succeeded(15*minute), missed(10*minute)),
+			sends(success, 2*hour, failed(10*minute), succeeded(2*hour), missed(10*minute)),
+		},
+		"flaky, and then broken": {
+			reported, silent(11*minute, failed(10*minute), missed(0)),
+			sends(newFailure, 2*hour, failed(10*minute), missed(2*hour)), silent(3*hour, failed(10*minute), missed(3*hour)),
+		},
+		"a frequent job is broken": {
+			sends(newFailure, 6*minute, failed(0), missed(0)), silent(2*hour, failed(0), missed(2*hour)),
+		},
+	})
+}
+
+func TestDecideRetries(t *testing.T) {
+	play(t, map[string][]step{
+		"the last try succeeds": {
+			silent(minute, failed(0), attempts(1, 3)), silent(14*minute, failed(0), attempts(3, 3), running(9*minute)),
+			silent(20*minute, failed(0), succeeded(9*minute)),
+		},
+		"nobody tries again":   {sends(newFailure, 15*minute, failed(0), attempts(1, 3))},
+		"a try takes long":     {sends(newFailure, 15*minute, failed(0), attempts(2, 3), running(minute))},
+		"no attempts left":     {sends(newFailure, minute, failed(0), attempts(3, 3))},
+		"no limit":             {sends(newFailure, minute, failed(0), running(minute))},
+		"another key has none": {sends(newFailure, minute, failed(0), attempts(1, 3), exhausted)},
+		"overdue":              {sends(newFailure, minute, failed(0), attempts(1, 3), due(minute))},
+		"a missed period":      {sends(newFailure, minute, failed(0), attempts(1, 3), missed(-10*minute))},
+		"dated in the future":  {sends(newFailure, 0, failed(day), attempts(1, 3))},
+		"an earlier problem is not over": {
+			sends(newFailure, minute, failed(0)), silent(2*hour, succeeded(hour), failed(2*hour), attempts(1, 3)),
+			sends(newFailure, 3*hour, succeeded(hour), failed(2*hour), attempts(1, 3)),
+		},
+	})
+}
+
+func TestDecideCluster(t *testing.T) {
+	down, low := sends("NEW: voter c is down.*", 0, voterDown), warning(view.ProblemDiskLow, "voter c: its disk is low: 9 MiB")
+	play(t, map[string][]step{
+		"down and up":        {down, silent(hour, otherPeer), sends("OVER: voter c is down", hour), silent(hour)},
+		"the sender is gone": {down, silent(2*day-minute, otherPeer), sends("OVER: voter c is down .no machine.*", 2*day, otherPeer)},
+		"the clock is set back": {
+			down, sends("STILL: voter c.*", -9*day, voterDown), silent(-9*day, voterDown), sends("STILL: voter c.*", -8*day, voterDown),
+		},
+		"one reminder for all": {
+			down, sends(newFailure, hour, voterDown, failed(0)),
+			sends("STILL: voter c.*\n"+stillFailure, day, voterDown, failed(0)), silent(day+hour, voterDown, failed(0)),
+		},
+		"two warnings about one fault": {sends("NEW: voter c is down.*; no spare", 0, voterDown, warning(view.ProblemVoterAbsent, "no spare"))},
+		"other words, then another kind": {
+			sends("NEW: .*9 MiB", 0, low), silent(hour, warning(view.ProblemDiskLow, "8 MiB")),
+			sends("NEW: broken", hour, low, warning(view.ProblemDiskFailing, "broken")),
+		},
+		"an absent voter hides its warning": {
+			sends("NEW: .*9 MiB", 0, low), down, sends("OVER: voter c: its disk is low\nOVER: voter c is down", hour),
+		},
+		"an older peer": {{surveyOf(0, oldWarning("no link: 1m")), surveyOf(minute, oldWarning("no link: 2m")), "NEW: no link: 2m"}},
+		"only one look has the change": {
+			{surveyOf(0, voterDown), surveyOf(0), ""}, {surveyOf(0), surveyOf(0, voterDown), ""},
+			down, {surveyOf(hour), surveyOf(hour, voterDown), ""},
+		},
+		"the looks see different failures": {{surveyOf(0, failed(0)), surveyOf(minute, failed(minute)), newFailure}},
+		"control characters":               {sends(`NEW: a ~b  \[2J`, 0, warning(view.ProblemRules, "a\n~b\r\x1b[2J"))},
+		"more than the note can hold": {
+			sends(`NEW: voter c.*\n(NEW: job.*\n){9}and \d+ more.*`, 0, voterDown, failedJobs(500, "job%d")),
+			silent(hour, voterDown, failedJobs(500, "job%d")),
+			sends("NEW: other problems.*", hour, voterDown, failedJobs(501, "job%d")),
+			sends("NEW: other problems.*disk_low c.*", hour, voterDown, low, failedJobs(501, "job%d")),
+			sends(`(OVER: .*\n){10}and \d+ more.*`, hour), silent(hour),
+		},
+		"names that grow in JSON": {sends("(NEW: .*\n)+", 0, failedJobs(9, strings.Repeat("<", 250)+"%d"))},
+	})
+}
+
+func TestUnusableNoteHidesNothing(t *testing.T) {
+	s := surveyOf(minute, failed(0))
+	for _, note := range []string{" ", "null", "[1]", "\xff", `{"job report":7}`, `{"job report":{}}`, `{"` + strings.Repeat("<", 4000) + `":{}}`} {
+		text, _ := decide([]byte(note), s, s)
+		wantText(t, note, text, newFailure)
+	}
+}
+
+func TestDecideAlone(t *testing.T) {
+	cause := errors.New("no peer")
+	for name, c := range map[string]struct {
+		cause error
+		seen  *survey
+		sent  time.Time
+		want  string
+	}{
+		"well":           {},
+		"new":            {cause: cause, want: "NEW: me cannot use .*: no peer"},
+		"with problems":  {cause: cause, seen: surveyOf(0, failed(0)), want: "NEW: me .*\n" + newFailure},
+		"reported":       {cause: cause, sent: at(-23 * hour)},
+		"reminder":       {cause: cause, sent: at(-day), want: "STILL: me .*"},
+		"clock set back": {cause: cause, sent: at(9 * day), want: "STILL: me .*"},
+		"over":           {sent: at(-hour), want: "OVER: me can use the cluster again"},
+	} {
+		wantText(t, name, decideAlone("me", c.cause, c.seen, c.sent, at(0)), c.want)
+	}
+}

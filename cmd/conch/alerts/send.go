@@ -1,0 +1,45 @@
+package alerts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/sys/command"
+)
+
+// send runs a shell command with a text on its standard input. After the limit, it kills the command
+// and all that the command has started. A pipe carries the text, because the disk may be full.
+func send(ctx context.Context, line, text string, stdout *os.File, limit time.Duration) error {
+	r, w, err := command.Pipe()
+	if err != nil {
+		return err
+	}
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer func() { _, _ = r.Close(), w.Close() }() // This ends a write that nobody reads.
+	writing.Go(func() {
+		_, _ = w.WriteString(text) // The command's exit code decides, whether it has read the text or not.
+		_ = w.Close()
+	})
+	// A mail program may leave the delivery to a process in the background.
+	sender, err := command.Spec{Args: []string{line}, Shell: true, Stdin: r, Stdout: stdout, CommandOnly: true, MaxTime: limit}.Resolve()
+	if err != nil {
+		return err
+	}
+	switch result := sender.Run(ctx, command.While(context.Background())); {
+	case result.Err != nil:
+		return result.Err
+	case result.TimedOut:
+		return fmt.Errorf("it has taken more than %s", limit)
+	case result.Told:
+		return errors.New("it was interrupted")
+	case result.Code != exit.OK:
+		return fmt.Errorf("exit code %d", result.Code)
+	}
+	return nil
+}

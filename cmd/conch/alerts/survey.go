@@ -1,0 +1,138 @@
+package alerts
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/view"
+)
+
+const (
+	// retryTime is how long a job with attempts left may fail unreported, as in the alert ConchJobFailing.
+	retryTime = 15 * time.Minute
+	// flakyTime is how long a job counts as flaky after a failure has cost it a period.
+	flakyTime = time.Hour
+
+	jobKey = "job " // begins the key of a job's problem
+)
+
+// problem is a line of conch status --check or conch jobs --check.
+type problem struct {
+	key  string // stays the same while the problem lasts
+	text string
+	// episode tells the problems of one job apart, such as a failure and a later hang. Another episode
+	// is reported as new, unless unsteady says that episodes come and go too fast for that.
+	episode  string
+	unsteady bool
+	retrying bool // It is too early to report the problem, but an earlier one is not over.
+}
+
+// scope says what a command line watches.
+type scope struct {
+	prefix string
+	expect []string
+	access string // stands for the address and the credential, which may hide some jobs
+}
+
+// survey is what one machine has seen at one time.
+type survey struct {
+	viewer   string // Two surveys with the same viewer can see the same problems.
+	at       time.Time
+	problems []problem            // those of the cluster first
+	jobs     map[string]*view.Job // by key
+	allVote  bool                 // Otherwise the warnings of an absent voter may be missing.
+	allJobs  bool
+}
+
+// survey finds the problems in the answers of a peer. Their texts have times in the zone of list.At.
+func (sc scope) survey(status *view.Status, locks *view.View, list *view.Jobs) *survey {
+	s := &survey{
+		viewer:  digest(status.Name, sc.access, digest(sc.expect...)),
+		at:      list.At,
+		jobs:    make(map[string]*view.Job),
+		allVote: !slices.ContainsFunc(status.Health.Voters, func(v view.Voter) bool { return !v.Votes }),
+		allJobs: list.Incomplete == "",
+	}
+	for _, p := range slices.Concat(status.Problems(locks), show.JobDoubts(list, sc.prefix)) {
+		if i := indexOf(s.problems, p.ID()); i >= 0 {
+			s.problems[i].text += "; " + p.Text
+		} else {
+			s.problems = append(s.problems, problem{key: p.ID(), text: p.Text})
+		}
+	}
+	for _, p := range show.MissingJobs(list, sc.expect) {
+		// A job that the credential hides looks missing, while other machines may see it fail.
+		s.problems = append(s.problems, problem{key: jobKey + p.Subject, text: p.Text, unsteady: true})
+	}
+	for i := range list.Jobs {
+		j := &list.Jobs[i]
+		s.jobs[jobKey+j.Name] = j
+		if p, found := problemOf(j, s.at); found {
+			s.problems = append(s.problems, p)
+		}
+	}
+	return s
+}
+
+func indexOf(problems []problem, key string) int {
+	return slices.IndexFunc(problems, func(p problem) bool { return p.key == key })
+}
+
+// problemOf returns what is wrong with a job.
+func problemOf(j *view.Job, now time.Time) (p problem, found bool) {
+	p = problem{key: jobKey + j.Name, text: j.Explain(now), episode: string(j.State)}
+	switch {
+	case j.Pause != nil:
+		return p, j.Pause.Overlong
+	case j.State == view.JobHung && j.Running != nil:
+		p.episode += j.Running.At.UTC().String()
+		return p, true
+	case j.State == view.JobFailed && j.Failure != nil:
+		p.episode += j.Failure.Since.UTC().String()
+	}
+	flaky := isFlaky(j, now)
+	if flaky && !j.State.Alarming() {
+		p.text = fmt.Sprintf("%s has lost runs in the last hour. Its last failure was on %s (%s).", j.Name, j.Failure.Host(), j.Failure.Error)
+	}
+	p.retrying = !flaky && isRetrying(j, now)
+	// A run that is unknown at this peer may be hung or failed at another.
+	p.unsteady = flaky || j.Unknown != nil
+	return p, flaky || j.State.Alarming()
+}
+
+// isFlaky reports whether a job has lately both failed and missed a period. Such a job has one lasting
+// problem, which its successes in between do not end. A job that does nothing but fail is not flaky.
+func isFlaky(j *view.Job, now time.Time) bool {
+	if j.Failure == nil || !within(j.LastMissed, flakyTime, now) {
+		return false
+	}
+	if j.Failing {
+		return within(j.Failure.Since, flakyTime, now)
+	}
+	return within(j.Failure.At, flakyTime, now)
+}
+
+// isRetrying reports whether a job has only just begun to fail, and one of its attempts may still succeed.
+func isRetrying(j *view.Job, now time.Time) bool {
+	failing := j.Failing && j.Failure != nil
+	tooLate := j.Overdue || j.ExhaustedKeys > 0
+	if !failing || tooLate {
+		return false
+	}
+	trying := j.Attempts > 0 && j.Running != nil // AttemptsUsed counts this run.
+	maySucceed := trying || j.AttemptsUsed < j.Attempts
+	return maySucceed && within(j.Failure.Since, retryTime, now)
+}
+
+// within reports whether t is less than d away from now. A time far in the future comes from a wrong
+// clock, and must not hold back a message.
+func within(t time.Time, d time.Duration, now time.Time) bool { return now.Sub(t).Abs() < d }
+
+// digest returns eight characters that stand for some texts.
+func digest(texts ...string) string {
+	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(strings.Join(texts, "\x00"))))
+}

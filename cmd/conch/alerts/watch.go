@@ -1,0 +1,194 @@
+package alerts
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/access/secret"
+	"github.com/conchlock/conch/view"
+)
+
+const (
+	sendTime = 30 * time.Second // for the command that sends a message
+	turnTime = 45 * time.Second // for the lock, whose holder may be sending
+	noteTime = 10 * time.Second // for writing the note
+	listTime = time.Minute      // for listing the jobs, which may wait for voters that hang
+)
+
+var errNotSent = errors.New("the command of -c has failed")
+
+// watcher is one start of conch alerts.
+type watcher struct {
+	scope
+	client *client.Client
+	lock   string // Its note is the ledger.
+	who    string // such as "deploy@web1"
+	marker marker
+
+	pause func(context.Context) // between two surveys
+	send  func(ctx context.Context, text string) error
+	warn  func(format string, args ...any)
+
+	sent []string // the messages so far
+}
+
+// run sends the messages that are due. It fails only if one was not sent, or if ctx has ended.
+func (w *watcher) run(ctx context.Context) error {
+	first, err := w.look(ctx)
+	if err != nil { // The peer may be restarting.
+		w.pause(ctx)
+		first, err = w.look(ctx)
+	}
+	if err == nil {
+		if w.isQuiet(ctx, first) {
+			return nil
+		}
+		w.pause(ctx)
+		err = w.reportShared(ctx, first)
+	}
+	switch {
+	case errors.Is(err, errNotSent):
+		return err
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	return w.reportAlone(ctx, err, first)
+}
+
+// look makes a survey. It fails if this machine cannot judge the cluster.
+func (w *watcher) look(ctx context.Context) (*survey, error) {
+	status, err := exit.Within(ctx, w.client.Status)
+	switch {
+	case err != nil:
+		return nil, exit.NoAnswer(w.client, err)
+	case len(status.Health.Voters) == 0:
+		return nil, fmt.Errorf("peer %s is too old to report the health of the voters: upgrade it", status.Name)
+	case !status.Health.Majority:
+		return nil, fmt.Errorf("peer %s is not ready: %s", status.Name, status.Health.Reason)
+	}
+	locks, err := exit.Within(ctx, func(ctx context.Context) (view.View, error) { return w.client.Look(ctx, "") })
+	if err != nil {
+		return nil, exit.NoAnswer(w.client, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTime)
+	defer cancel()
+	list, err := w.client.Jobs(ctx, w.prefix)
+	if err == nil && list.Stale {
+		err = errors.New(list.Incomplete)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the jobs: %w", exit.Unprefixed(err))
+	}
+	list.At = list.At.Local()
+	return w.survey(&status, &locks, &list), nil
+}
+
+// isQuiet reports whether there is certainly nothing to send. It takes no lock, and writes nothing.
+func (w *watcher) isQuiet(ctx context.Context, s *survey) bool {
+	if !w.marker.time().IsZero() {
+		return false
+	}
+	note, err := exit.Within(ctx, func(ctx context.Context) ([]byte, error) { return w.client.Note(ctx, w.lock, 0) })
+	return err == nil && len(readLedger(note).changes(s)) == 0
+}
+
+// reportShared repeats takeTurn for a while, because a peer may be restarting.
+func (w *watcher) reportShared(ctx context.Context, first *survey) error {
+	turn, cancel := context.WithTimeout(ctx, turnTime)
+	defer cancel()
+	var cause error
+	for retry := exit.NewRetry(); ; {
+		err := w.takeTurn(ctx, turn, first)
+		if final := errors.Is(err, errNotSent) || errors.Is(err, client.ErrDenied); err == nil || final {
+			return err
+		}
+		if cause == nil || turn.Err() == nil { // The last try may know only that the time is up.
+			cause = err
+		}
+		if !retry.Wait(turn) {
+			return cause
+		}
+	}
+}
+
+// takeTurn waits for the lock until turn ends. It then makes a second survey, and sends what no other
+// machine has sent. It records a message only after sending it, so that a crash loses none.
+func (w *watcher) takeTurn(ctx, turn context.Context, first *survey) error {
+	hold, err := w.client.Mutex(w.lock).Lock(turn)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = hold.Unlock() }() // A lost lock can only repeat a message.
+	store := func(note []byte) error {
+		ctx, cancel := context.WithTimeout(ctx, noteTime)
+		defer cancel()
+		return hold.SetNote(ctx, note)
+	}
+	old, err := exit.Within(ctx, hold.Note)
+	if err != nil {
+		return err
+	}
+	// A machine that has reported itself must show that it can write again, even without news.
+	recovering := !w.marker.time().IsZero()
+	if !recovering && len(readLedger(old).changes(first)) == 0 {
+		return nil
+	}
+	second, err := w.look(ctx)
+	if err != nil {
+		return err
+	}
+	text, note := decide(old, first, second)
+	// Without this trial, every start would repeat the message while the disks are full.
+	if err := store(padded(old, max(len(note), 1))); err != nil {
+		return err
+	}
+	if text != "" {
+		if err := w.deliver(ctx, fmt.Sprintf("%s\nSeen by %s.\n", text, w.who)); err != nil {
+			return err
+		}
+	}
+	if err := store(note); err != nil {
+		w.warn("the message may be sent again: %v", exit.Unprefixed(err))
+	}
+	return nil
+}
+
+// padded returns a note with the same meaning and at least the given size.
+func padded(note []byte, size int) []byte {
+	return append(bytes.Repeat([]byte(" "), max(0, size-len(note))), note...)
+}
+
+// reportAlone sends what decideAlone returns, and records that in the marker.
+func (w *watcher) reportAlone(ctx context.Context, cause error, seen *survey) error {
+	text := decideAlone(w.who, exit.Unprefixed(cause), seen, w.marker.time(), time.Now())
+	if text == "" {
+		return nil
+	}
+	if err := w.deliver(ctx, text); err != nil {
+		return err
+	}
+	err := w.marker.remove()
+	if cause != nil {
+		err = w.marker.create(time.Now())
+	}
+	if err != nil {
+		w.warn("the message will be sent again: %v", err)
+	}
+	return nil
+}
+
+// deliver sends a message, or returns an errNotSent that contains the message.
+func (w *watcher) deliver(ctx context.Context, text string) error {
+	text = secret.Hide(text)
+	if err := w.send(ctx, text); err != nil {
+		return fmt.Errorf("%w (%w), so this message was not sent:\n%s", errNotSent, err, strings.TrimSpace(text))
+	}
+	w.sent = append(w.sent, text)
+	return nil
+}
