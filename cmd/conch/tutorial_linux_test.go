@@ -42,7 +42,7 @@ func (p tutorial) block(name string) string {
 
 // cronJobs returns the commands in a block of crontab lines.
 func (p tutorial) cronJobs(name string) (commands []string) {
-	for _, line := range regexp.MustCompile(`(?m)^(?:[\d*]+ +){5}(.*)`).FindAllStringSubmatch(p.block(name), -1) {
+	for _, line := range regexp.MustCompile(`(?m)^(?:[\d*/]+ +){5}(.*)`).FindAllStringSubmatch(p.block(name), -1) {
 		commands = append(commands, line[1])
 	}
 	return commands
@@ -105,25 +105,34 @@ func TestTutorial(t *testing.T) {
 
 	web1.run(0, page.block("script"))
 	job := page.inZone(page.block("job"))
-	page.shows("job", web1.run(0, job))
+	web1.run(1, job)
+	page.shows("runs", web2.run(0, page.block("runs")))
+	web1.run(0, page.block("repair"))
+	page.shows("repair", web1.run(0, job))
 	quoted := regexp.MustCompile("In a terminal, it says [^`]*`([^`]+)`").FindStringSubmatch(page.text)
 	if said := web2.run(0, `script -qefc "`+job+`" /dev/null`); quoted == nil || !strings.Contains(said, quoted[1]) {
 		t.Errorf("the tutorial says %q, but a terminal shows:\n%s", quoted, said)
 	}
-	alerts := page.cronJobs("alerts")
-	for _, line := range []string{job, page.inZone(page.cronJobs("nightly")[0]), alerts[0], alerts[1]} {
+	alerts := strings.Replace(page.cronJobs("alerts")[0], "mail -s Conch ops@example.org", "cat", 1) + " --for 0s"
+	for _, line := range []string{job, page.inZone(page.cronJobs("nightly")[0]), alerts} {
 		if said := web2.run(0, line); said != "" {
 			t.Errorf("%s printed:\n%s", line, said)
 		}
 	}
 	web3.says(0, page.block("jobs"), "nightly-report")
 
+	web1.run(1, page.block("test"))
+	page.shows("test", web2.run(0, alerts))
+	web1.run(0, page.block("forget"))
+	web2.says(exit.OK, alerts, "OVER: job test")
+
 	stop(t, third)
-	web1.await("! " + alerts[1])
-	web1.says(exit.False, alerts[1], "voter web3 is down")
+	web1.await("! conch status --check")
+	web1.says(exit.OK, alerts, "NEW: voter web3 is down")
+	web3.says(exit.OK, alerts, "web3 cannot use the cluster")
 	page.shows("stop", web1.run(0, page.block("status")))
 	web1.run(1, "conch jobs forget nightly-report >/dev/null; echo 'exit 1' >>report.sh; "+job)
-	web2.says(exit.False, alerts[0], "nightly-report failed on web1")
+	web2.says(exit.OK, alerts, "NEW: nightly-report failed on web1")
 	web3.peer("peer")
 	web1.awaitStatus(healthy)
 }

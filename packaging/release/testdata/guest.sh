@@ -87,12 +87,20 @@ not_local() {
 not_local
 as_dora() { ok "HOME=/home/dora as dora bash -e /manual/$1"; }
 as_dora script
+exits 1 'HOME=/home/dora as dora bash -e /manual/job'
+as_dora runs
+said 'cannot touch'
+as_dora repair
 ok "sed '/^MAILTO=/d; s/^0 3 /* * /; s,\$, >>/tmp/dora 2>\&1; echo exit \$? >>/tmp/dora,' /manual/nightly | crontab -u dora -"
 soon '[ "$(grep -c ^exit /tmp/dora)" -ge 2 ]'
 ok 'crontab -u dora -r; cat /tmp/dora; [ "$(grep ^exit /tmp/dora | uniq)" = "exit 0" ] && [ "$(grep -c "made on web1" /tmp/dora)" = 1 ]'
 as_dora jobs
 readme_job dora leased-report
 ok 'crontab -u dora /manual/alerts; crontab -u dora -r'
+exits 1 'as dora bash -e /manual/test'
+ok 'HOME=/home/dora as dora conch alerts --expect nightly-report --for 0s -c cat'
+said 'NEW: test failed on web1'
+as_dora forget
 web2='--addr unix:/home/bob/web2/conch.sock'
 manual stop
 soon "conch status $web2 | grep 'WARNING: voter web1 is down'"
