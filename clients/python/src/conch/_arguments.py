@@ -6,10 +6,10 @@ import datetime
 import json
 import math
 import re
-import sys
 import warnings
 from typing import Union
 
+from . import _frames
 from ._clock import now
 from ._errors import ConchError
 
@@ -23,9 +23,11 @@ _PART = re.compile(f"({_NUMBER})({'|'.join(_UNITS)})")
 
 def warn(message: str) -> None:
     """Warn about an argument, at the line of the program that has passed it."""
-    level, frame = 1, sys._getframe()
-    while frame.f_back and frame.f_globals.get("__package__") == __package__:
-        level, frame = level + 1, frame.f_back
+    level = 1
+    for frame in _frames.stack():
+        if _frames.is_foreign(frame):
+            break
+        level += 1
     warnings.warn(message, RuntimeWarning, stacklevel=level)
 
 

@@ -16,6 +16,8 @@ import weakref
 from collections.abc import Callable
 from typing import Any
 
+from . import _frames
+
 Job = concurrent.futures.Future[Any]
 
 # The latest hold of each job, and how to release it. A job can take any number of locks.
@@ -34,13 +36,11 @@ def release_if_unwanted(hold: object, release: Callable[[], None]) -> None:
 
 
 def _current_job() -> Job | None:
-    frame = inspect.currentframe()
-    while frame:
+    for frame in _frames.stack():
         if frame.f_globals.get("__name__") == "concurrent.futures.thread":
             job = getattr(frame.f_locals.get("self"), "future", None)
             if isinstance(job, concurrent.futures.Future):
                 return job
-        frame = frame.f_back
     return None
 
 
