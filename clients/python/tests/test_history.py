@@ -1,6 +1,7 @@
 """The details of jobs and of their reservations."""
 
 import asyncio
+import subprocess
 from datetime import timedelta
 
 import pytest
@@ -62,6 +63,21 @@ def test_a_pause_that_does_not_wait(site, one, name, how):
         hold.check()
     with pytest.raises(conch.Paused):
         one.lock(name, once="second", **how)
+
+
+def test_history_lists_the_last_ten_failures(one, name, how):
+    for i in range(12):
+        with pytest.raises(OSError, match="try"), one.lock(name, once="k", **how):
+            raise OSError(f"try {i}")
+    runs = one.history(name).runs
+    assert [(r.error, r.output) for r in runs] == [(f"OSError: try {i}", "") for i in range(2, 12)]
+
+
+def test_history_has_the_output_of_a_command(site, binary, one, name):
+    command = [binary, "lock", name, "--addr", site.addr["a"], "--once", "k", "--keep-output"]
+    subprocess.run([*command, "-c", "echo wrong password >&2; exit 3"], check=False)
+    [run] = one.history(name).runs
+    assert (run.exit_code, run.output.strip()) == (3, "wrong password")
 
 
 def test_a_peer_that_is_too_old(site, connect, name, monkeypatch):

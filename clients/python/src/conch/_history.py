@@ -24,6 +24,7 @@ class Run:
         error: Why the run has failed, or "".
         count: How many runs in a row have failed, or how many scheduled times a gap has.
         last: The last scheduled time of a gap, or None.
+        output: The last lines of the latest failure under conch lock --keep-output, or "".
     """
 
     result: str
@@ -36,6 +37,7 @@ class Run:
     error: str
     count: int
     last: datetime.datetime | None
+    output: str = ""
 
 
 @dataclass(frozen=True)
@@ -73,6 +75,7 @@ def entry_of(entry: Message) -> Run:
         error=entry.get("error", ""),
         count=entry.get("count", 0),
         last=parse_time(entry["last"]) if "last" in entry else None,
+        output=entry.get("output", ""),
     )
 
 

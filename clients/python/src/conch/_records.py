@@ -95,8 +95,8 @@ class History:
 
     Attributes:
         job: How the job is doing, or None if no job has this name.
-        runs: The last 100 successes, the latest failure, a run in progress, and the gaps between
-            them. The oldest comes first.
+        runs: The last 100 successes, the last ten failures, a run in progress, and the gaps
+            between them. The oldest comes first.
         exhausted: The keys of once that have failed and have no attempts left, the oldest first.
         incomplete: Why the latest runs may be missing, or "" if none are.
     """
