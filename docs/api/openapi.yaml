@@ -112,7 +112,7 @@ paths:
     post:
       operationId: Locks.Acquire
       tags: [conch.v1.Locks]
-      description: "Acquire waits for a lock. With the request_id of a request that is open, or was\ngranted, it is that request: so it can be called again after a broken connection.\nWhile it is under way the session does not end. NOT_FOUND: the session has\nended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.\nUNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,\nand its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is\noverloaded and takes no new holds. Nothing has happened then."
+      description: "Acquire waits for a lock. With the request_id of a request that is open, or was\ngranted, it is that request: so it can be called again after a broken connection.\nWhile it is under way the session does not end. NOT_FOUND: the session has\nended. DEADLINE_EXCEEDED with the name NOT_ACQUIRED: wait is over or a try has failed, and the\nrequest is cancelled. If the call's own deadline passes, or the caller cancels the call, the\nrequest stays open and may still get the lock: call Cancel, or repeat Acquire.\nUNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,\nand its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is\noverloaded and takes no new holds. Nothing has happened then."
       requestBody:
         required: true
         content:
@@ -1847,6 +1847,9 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        final:
+          description: "With ACTION_REMOVE: the owner will never begin, renew or take a step again, even if this call fails.\nIn a visit, that saves one of two writes. Set it only for a random owner that is used for one hold."
+          type: boolean
     ReserveResponse:
       type: object
     CancelRequest:

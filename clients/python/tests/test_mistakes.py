@@ -72,6 +72,7 @@ MISTAKES = [
     ),
     ("before_its_removal", "_long_lease", "self.end(RELEASED)", "pass"),
     ("before_its_removal", "_long_lease", "end_hold(CLOSED)", "pass"),
+    ("has_a_final_removal", "_owner", '"final": final', '"final": True'),
     ("ignores_the_owner", "_acquiring", 'if "purpose" in request and', "if False and"),
     ("cancelled_while_it_reserves", "_long_lease", "if owner.key in client.leases:", "if False:"),
     ("job_that_ends_during", "_long_lease", "outlasts = True", "outlasts = False"),

@@ -394,6 +394,29 @@ def test_an_older_peer_is_refused(one, proxy, name, method, status, code, messag
             call()
 
 
+def test_only_a_long_lease_has_a_final_removal(one, proxy, name):
+    finals = []
+
+    def look(call):
+        if call.fields["action"] == "ACTION_REMOVE":
+            finals.append(call.fields.get("final"))
+        return call.forward()
+
+    proxy.rules["Reserve"] = look
+    one.lock(name, lease=HOUR).release()
+    detached = one.reservation(name, _owner.new_name(lease=True))
+    detached.acquire(HOUR)
+    detached.release()
+    assert finals == [True, None]
+
+
+def test_a_peer_that_knows_no_final_removal(one, other, proxy, name):
+    refusal = 400, {"code": "invalid_argument", "message": 'unknown field "final"'}
+    proxy.rules["Reserve"] = lambda call: refusal if "final" in call.fields else call.forward()
+    one.lock(name, lease=HOUR).release()
+    assert_free(other, name)
+
+
 def test_a_peer_that_ignores_the_owner(one, other, proxy, name):
     def ignore(call):
         del call.fields["owner"], call.fields["purpose"]

@@ -114,11 +114,14 @@ func (o Owner) under(ctx context.Context, f func(locker.Visit) error) error {
 	return o.visit(ctx, locker.Request{Claim: o.claim(reservation.ToVisit)}, f)
 }
 
-// remove removes the reservation in a visit (L7), and reports whether the owner had it.
-func (o Owner) remove(ctx context.Context) (had bool, err error) {
+// remove removes the reservation in a visit (L7), and reports whether the owner had it. The removal
+// of a long lease is final: its owner never relies on the lock again.
+func (o Owner) remove(ctx context.Context, final bool) (had bool, err error) {
+	c := o.change(reservation.Remove, 0)
+	c.Final = final
 	err = o.under(ctx, func(v locker.Visit) error {
 		had = true
-		return v.Reserve(ctx, o.change(reservation.Remove, 0))
+		return v.Reserve(ctx, c)
 	})
 	if fault.IsAnswer(ctx, err, fault.ErrNotReserved) {
 		return had, nil
@@ -126,7 +129,7 @@ func (o Owner) remove(ctx context.Context) (had bool, err error) {
 	return had, err
 }
 
-// removeWithin is remove with a time limit. It tries again while a peer or the disks are
+// removeWithin removes a long lease within a time limit. It tries again while a peer or the disks are
 // full, and for reservation.CloseTime after Close.
 func (o Owner) removeWithin(ctx context.Context, limit time.Duration) (had bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -134,7 +137,7 @@ func (o Owner) removeWithin(ctx context.Context, limit time.Duration) (had bool,
 	ctx, stop := backoff.Linger(ctx, o.closed, reservation.CloseTime)
 	defer stop()
 	for retry := newRetry(); ; {
-		found, err := o.remove(ctx)
+		found, err := o.remove(ctx, true)
 		had = had || found
 		if full := errors.Is(err, fault.ErrTooMany) || errors.Is(err, fault.ErrNotesFull); !full || !retry.Wait(ctx) {
 			return had, err
@@ -156,7 +159,7 @@ func (o Owner) takeBack(patience time.Duration, refused bool) {
 		ctx, cancel := context.WithTimeout(o.closed, patience)
 		defer cancel()
 		for retry := newRetry(); retry.Wait(ctx); {
-			if settled(o.remove(ctx)) {
+			if settled(o.remove(ctx, true)) {
 				return
 			}
 		}

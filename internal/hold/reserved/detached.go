@@ -39,7 +39,7 @@ func (o Owner) Renew(ctx context.Context, length time.Duration) error {
 func (o Owner) Release(ctx context.Context) (had bool, err error) {
 	had = true
 	err = o.either(ctx, o.change(reservation.Remove, 0), func(ctx context.Context) error {
-		found, err := o.remove(ctx)
+		found, err := o.remove(ctx, false)
 		had = found || err != nil
 		return err
 	})

@@ -28,6 +28,8 @@ type Change struct {
 	Length time.Duration // of Begin and Renew
 	Ended  string        // See Reservation. It is only set for a forced Close or Remove.
 	By     string        // who asks for a change within a step, for the log
+	// Final is the owner's promise, with Remove, that it will never rely on the lock again.
+	Final bool
 }
 
 // Check returns what is wrong with a change, or nil.
@@ -78,6 +80,10 @@ func (c Change) Apply(stored *Reservation, w Writer) (*Reservation, error) {
 
 // Removes reports whether a second write takes out the reservation that Apply has returned.
 func (c Change) Removes(written *Reservation) bool { return c.Action == Remove && c.Selects(written) }
+
+// RemovesAtOnce reports whether a hold takes the reservation out in one write, without Apply (L7). If an
+// open copy turns up later, nobody renews that copy, so it only keeps the lock until it expires.
+func (c Change) RemovesAtOnce(by Claim) bool { return c.Action == Remove && c.Final && by.Visits() }
 
 // begin always stores the token of its visit. An earlier write of this owner may have been
 // unconfirmed while another holder had a higher token.

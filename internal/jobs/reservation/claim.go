@@ -66,13 +66,18 @@ type Sight struct {
 	Marked   bool // The configuration allows reservations.
 	Unknown  bool // A newer memo may be confirmed.
 	Reserved bool // The newest memo has a reservation.
+	Empty    bool // The newest memo has nothing at all.
 }
 
 // PassesAtOnce reports whether the caller enters without a read of the confirmed memo (L1). A memo
-// without a reservation need not be confirmed, because every removal follows a confirmed Closed (L7).
+// without a reservation need not be confirmed, because nobody renews a removed reservation (L7).
 func (c Claim) PassesAtOnce(s Sight) bool {
 	return c.Purpose == Plain && (!s.Marked || !s.Unknown && !s.Reserved)
 }
+
+// SkipsRead reports whether a visit may take the memo for empty without a read (L1). Nobody relies on
+// the visit's write before it is confirmed, and that write then outranks all earlier ones.
+func (c Claim) SkipsRead(s Sight) bool { return c.Purpose == ToBegin && s.Empty && !s.Unknown }
 
 // ErrReserved means that the caller has to wait for the end of a reservation.
 var ErrReserved = fault.Errorf(fault.ErrTaken, "it is reserved: %v", fault.ErrNotAcquired)

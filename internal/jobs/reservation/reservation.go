@@ -40,6 +40,30 @@ type Reservation struct {
 	Ended          string        // who has closed the reservation by force, and why
 }
 
+// Contact says whether a voter reaches the peer at which a reservation began.
+type Contact uint8
+
+// The values of Contact.
+const (
+	NoMember Contact = iota // The peer has left the cluster.
+	Answers
+	Silent
+)
+
+// WhyExpired returns what is certain about a long lease that a voter is about to remove. It draws no
+// conclusion, because the holder may have moved to another peer, and a peer may have restarted.
+func (r *Reservation) WhyExpired(peer Contact) string {
+	text := "its lease was last renewed at " + r.Renewed.UTC().Format("2006-01-02 15:04:05 MST")
+	switch peer {
+	case Answers:
+		return text + "; when the lease expired, the peer where the run began was reachable"
+	case Silent:
+		return fmt.Sprintf("%s; when the lease expired, peer %s, where the run began, was unreachable", text, r.Peer)
+	default:
+		return text
+	}
+}
+
 // Skew returns by how much a peer corrects Since and Renewed if its clock is ahead of the voters'. Seconds
 // matter, because views judge an owner by its last renewal. Less than that is noise of the measurement.
 func Skew(ahead time.Duration) time.Duration { return ahead.Truncate(time.Second) }

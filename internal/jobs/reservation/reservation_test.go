@@ -123,6 +123,30 @@ func TestTimers(t *testing.T) {
 	due(60 * minute)
 }
 
+func TestTimersRememberTheLatestRemovals(t *testing.T) {
+	var timers Timers
+	const last = 2*keptRemovals + 1
+	for nonce := uint64(1); nonce <= last; nonce++ {
+		timers.Saw("x", 1, &Reservation{Nonce: nonce, Length: time.Minute}, 0, 0)
+		timers.Saw("x", 2, nil, 0, 0)
+	}
+	const later = algo.Instant(time.Hour)
+	for nonce, want := range map[uint64]Timing{1: Unseen, last - keptRemovals: Removed, last: Removed, last + 1: Unseen} {
+		got := timers.Timing("x", nonce)
+		timers.Saw("x", 3, &Reservation{Nonce: nonce, Length: time.Minute}, later, 0)
+		if due, _ := timers.Due(later); got != want || (len(due) == 1) != (want == Removed) {
+			t.Errorf("nonce %d has the timing %d, want %d; due after its write-back: %v", nonce, got, want, due)
+		}
+	}
+}
+
+func TestExpirySaysNothingOfAFormerMember(t *testing.T) {
+	r := Reservation{Peer: "web3", Renewed: time.Date(2026, 1, 2, 4, 12, 41, 0, time.FixedZone("", 3600))}
+	if got := r.WhyExpired(NoMember); got != "its lease was last renewed at 2026-01-02 03:12:41 UTC" {
+		t.Error(got)
+	}
+}
+
 func TestNobodyCanSpellALine(t *testing.T) {
 	line := Line(strings.Repeat("x", algo.MaxLockName))
 	if typed, err := algo.LockName(line); err != nil || IsLine(typed) || !IsLine(line) || line == Line("x") {

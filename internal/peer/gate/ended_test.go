@@ -100,6 +100,44 @@ func TestForcedRunIsRecordedAsSuch(t *testing.T) {
 	})
 }
 
+func TestExpiredRunRecordsWhatIsCertain(t *testing.T) {
+	t.Parallel()
+	const reachable = "the peer where the run began was reachable"
+	for name, tc := range map[string]struct {
+		peer, want string
+		crash      bool
+		full       []string
+	}{
+		"a voter dies":       {peer: "c", crash: true, want: "peer c, where the run began, was unreachable"},
+		"a spare dies":       {peer: "d", crash: true, want: "peer d, where the run began, was unreachable"},
+		"the client dies":    {peer: "c", want: reachable},
+		"the disks are full": {peer: "d", full: []string{"a", "b", "c"}, want: reachable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(c cluster) {
+				const length = 30 * time.Second
+				holder := c.Client(tc.peer)
+				c.lock(holder.Mutex("x"), conch.WithLease(length), conch.Once("k"), conch.WithWarnings(func(string) {}))
+				pass(reservation.RenewAfter(length))
+				want := "last renewed at " + time.Now().UTC().Format(time.DateTime) + " UTC; when the lease expired, " + tc.want
+				pass(time.Second)
+				if c.CutClient(holder); tc.crash {
+					c.Crash(tc.peer)
+				}
+				c.setFull(true, tc.full...)
+				pass(length + ttl)
+				c.setFull(false, tc.full...)
+				c.want(c.lock(c.at("a")).Unlock(), nil)
+				list, err := c.Peer("a").Jobs(c.soon(), "")
+				c.want(err, nil)
+				if f := list.Jobs[0].Failure; f == nil || !strings.HasSuffix(f.Error, want) {
+					t.Errorf("the failure is %+v, want %q", f, want)
+				}
+			})
+		})
+	}
+}
+
 func TestRepeatedRemovalIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -172,14 +172,14 @@ func outrankFailedWrites(ctx context.Context, h *node.Hold) {
 // errUnread means that the confirmed memo could not be read in this hold.
 var errUnread = fmt.Errorf("%w", fault.ErrCannotTell)
 
-// read returns the reservation of the confirmed memo, or nil.
+// read returns the reservation of the memo that node.Hold.Peek finds, or nil.
 func (c *caller) read(ctx context.Context, h *node.Hold) (*reservation.Reservation, error) {
 	if c.Try {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, locker.TryFor, fault.ErrCannotTell)
 		defer cancel()
 	}
-	m, err := h.Recall(ctx)
+	m, err := h.Peek(ctx)
 	switch err = cmp.Or(err, h.Err()); {
 	case err == nil:
 		return m.Reservation, nil

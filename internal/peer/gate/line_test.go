@@ -22,6 +22,24 @@ func TestWaiterAtVoterDoesNotWaitForItsPoll(t *testing.T) {
 	})
 }
 
+func TestLeaseWaitersKeepTheirOrder(t *testing.T) {
+	both(t, func(c cluster, at func(string) *conch.Mutex) {
+		lease := conch.WithLease(time.Minute)
+		c.want(c.lock(c.Peer("a").Mutex("sets the mark"), lease).Unlock(), nil)
+		pass(3 * ttl)
+		holder := c.lock(at("a"))
+		var waiters []<-chan *conch.Hold
+		for _, peer := range []string{"c", "b", "b", "b", "b"} {
+			waiters = append(waiters, c.rival(at(peer), lease))
+		}
+		for _, next := range waiters {
+			c.want(holder.Unlock(), nil)
+			holder = c.enters(next, ttl)
+			pass(2 * time.Second)
+		}
+	})
+}
+
 func TestTrySaysWhoHasReserved(t *testing.T) {
 	both(t, func(c cluster, at func(string) *conch.Mutex) {
 		lease := conch.WithLease(time.Minute)

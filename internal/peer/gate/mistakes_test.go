@@ -11,9 +11,10 @@ import (
 // counterpart, because a long lease never changes its length.
 func TestMistakes(t *testing.T) {
 	const rules, owner, memo, relay = "../../jobs/reservation", "../../hold/reserved", "../../jobs/memo", "../../../algo/relay/internal/holder"
-	const firstWrite = "written, err := h.writeReservation(ctx, c)"
+	const firstWrite = "written, err := h.writeReservation(ctx, c, true)"
 	for _, m := range []struct{ what, pkg, test, in, old, new string }{
 		{"L1 wait if unknown", rules, "OnlyPlainCallersPassAtOnce", rules + "/Claim.PassesAtOnce", "!s.Unknown && ", ""},
+		{"L1 every begin skips its read", ".", "TrySaysWhoHasReserved", rules + "/Claim.SkipsRead", " && s.Empty", ""},
 		{"L2 a new nonce", ".", "ReservationExpires", rules + "/Reservation.lasting", "w.Random|1", "1"},
 		{"L2 a new token", rules, "TokensAndNonces", rules + "/Change.begin", "if stored != nil {", "if stored != nil { next.Token = stored.Token"},
 		{"L2 write inside a hold", ".", "LateReleaseFreesNothing", "../Peer.ReserveInStep", " || h.IsReservation() || algo.Token(h.Token) != step", ""},
@@ -26,15 +27,19 @@ func TestMistakes(t *testing.T) {
 		{"L6 downtime does not count", ".", "DowntimeDoesNotCount", rules + "/Timers.Resume", "now.Add(left)", "now.Add(left - 20e9)"},
 		{"L6 a postponed removal ends a later timer", rules, "Timers", rules + "/Timers.Postpone", " && timer.due == algo.Never", ""},
 		{"L7 stop first", owner, "HolderStopsBeforeTheRemoval", owner + "/hold.Release", "earlier := h.Drop(context.Canceled)", "earlier := h.Err(); defer h.Drop(context.Canceled)"},
+		{"L7 stop for good", ".", "FailedReleaseOfADetachedLockLetsNobodyIn", owner + "/Owner.Release", "o.remove(ctx, false)", "o.remove(ctx, true)"},
 		{"L7 close first", ".", "RemovalWaitsForAConfirmedClose", "../node/Hold.writeReservation", "m.Reservation = written", "if m.Reservation = written; c.Removes(written) { m.Reservation = nil }"},
 		{"L7 close again", ".", "RemovalWaitsForAConfirmedClose", "../node/Hold.Reserve", firstWrite,
-			"m, err := h.Recall(ctx); written := m.Reservation; if written == nil || !written.Closed { written, err = h.writeReservation(ctx, c) }"},
+			"m, err := h.Recall(ctx); written := m.Reservation; if written == nil || !written.Closed { written, err = h.writeReservation(ctx, c, true) }"},
 		{"L8 close, not remove", ".", "ForceNeverShortensALease", rules + "/Change.Removes", "c.Action == Remove", "c.Action >= Remove"},
 		{"L8 closed is final", ".", "ForceEndsStepAndReservation", rules + "/Selector.open", "case r.Closed:", "case false:"},
 		{"L9 keep the field", ".", "Pipeline", memo + "/Memo.Replace", "proto.Reset(&m.kept)", "proto.Reset(&m.kept); m.Reservation = nil"},
 
 		{"L1 the owner of the token tells the gate nothing", ".", "Pipeline", relay + "/owner.enter", "unlessEmpty(o.memo.value)", "nil"},
 		{"L1 the owner of the token takes an unknown memo for none", ".", "BlankVoterLetsNobodyIn", relay + "/owner.enter", "o.memo.state == unknown", "false"},
+		{"L1 a begin takes an unknown memo for empty", ".", "BeginKeepsANoteThatOnlyAnAbsentVoterHas", rules + "/Claim.SkipsRead", " && !s.Unknown", ""},
+		{"L1 a begin ignores the writes of its visit", ".", "BeginKeepsTheNoteOfItsOwnVisit", "../node/Hold.Peek", " && n.memos.asking[h] == nil", ""},
+		{"L1 a begin stays inside after an undone removal", ".", "BeginWaitsIfARemovalIsUndone", "../node/Hold.overlooked", "h.skipsRead()", "false"},
 		{"L1 ADMIT tells the gate nothing", ".", "ReadersWait", relay + "/Holder.enterAdmitted", "unlessEmpty(*s.memo)", "nil"},
 		{"a sharer takes the memo of a later token", ".", "SharerLearnsNoNoteFromALaterToken", relay + "/owner.drop", "o.stays.miss()", ""},
 		{"L2 a visit makes two changes", ".", "LateReleaseFreesNothing", "../node/Hold.mayReserve", "h.claimed.change != c", "false"},
@@ -44,6 +49,9 @@ func TestMistakes(t *testing.T) {
 		{"L6 no voter times the memo before a refused write", ".", "ReservationEndsAfterARefusedWrite", "Gate.ensureTimed", "!claim.Selects(stored)", "!claim.Selects(stored) && false"},
 		{"L6 a released reservation gets a visit", ".", "RefusedCallerCausesNoVisitAfterTheRelease", "Gate.ensureTimed", "!lacking || !o.untimed", "!lacking"},
 		{"L6 a missing reservation is forgotten at once", ".", "RareTriesEndAnUntimedReservation", "Gate.ensureTimed", "lacking && !o.untimed", "false"},
+		{"L6 an undone removal restarts the timer", ".", "RefusedUnlockDoesNotRestartTheLease", rules + "/Timers.Saw", "t.removed.add(old)", ""},
+		{"L7 a step removes with one write", ".", "FinalRemovalInAStepClosesFirst", rules + "/Change.RemovesAtOnce", " && by.Visits()", ""},
+		{"L7 a final removal takes out any reservation", ".", "FinalRemovalFreesNoOtherOwnersLock", "../node/Hold.takeOut", "c.Selects(m.Reservation)", "true"},
 		{"L10 a reservation begins without the mark", ".", "NoReservationWithoutTheMark", "../node/Hold.mayReserve", "c.Action == reservation.Begin", "false"},
 		{"L12 a result does not wait", ".", "JobRidesOutAnOutage", "../../../Hold.record", "h.run.outlasts", "false"},
 		{"L12 a refused write is not repeated", ".", "RunOutlastsRefusedWrites", owner + "/Insist", "patience == 0", "patience >= 0"},

@@ -14,7 +14,8 @@ import (
 // relay from reading the disks again. So the gate writes such a reservation back (L6).
 //
 // The voters also lack a reservation that has just been released, and a visit could then make a try of
-// the free lock fail. So the gate writes only if the reservation keeps a caller out after their answer.
+// the free lock fail. So the gate writes only if the reservation keeps a caller out after their answer,
+// or after this voter has stored its removal.
 
 // obstacle is a reservation that has kept a caller out.
 type obstacle struct {
@@ -36,8 +37,9 @@ func (g *Gate) report(lock string, nonce uint64) {
 	g.mu.Lock()
 	missing, found := g.missing[lock]
 	g.mu.Unlock()
+	lacked := found && missing == nonce
 	select {
-	case g.obstacles <- obstacle{lock, nonce, found && missing == nonce}:
+	case g.obstacles <- obstacle{lock, nonce, lacked || g.node.Timing(lock, nonce) == reservation.Removed}:
 	default:
 	}
 }
@@ -71,6 +73,9 @@ func (g *Gate) checkObstacles(ctx context.Context) {
 // ensureTimed acts if the voters store another reservation, or none. It writes an untimed obstacle back
 // unchanged, and only remembers any other.
 func (g *Gate) ensureTimed(ctx context.Context, o obstacle) {
+	if !o.untimed && g.node.Timing(o.lock, o.nonce) != reservation.Unseen {
+		return // This voter's own store has the answer. A question may cost a TLS handshake with each voter.
+	}
 	claim := reservation.Claim{Purpose: reservation.ToVisit, Selector: reservation.Selector{Nonce: o.nonce}}
 	stored, err := g.voters.Reservation(ctx, o.lock)
 	if err != nil {

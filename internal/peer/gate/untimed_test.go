@@ -47,6 +47,24 @@ func TestRefusedCallerCausesNoVisitAfterTheRelease(t *testing.T) {
 	}
 }
 
+func TestVoterDoesNotAskAboutANonceThatItTimes(t *testing.T) {
+	run(t, func(c cluster) {
+		c.lock(c.at("a"), conch.WithLease(time.Hour))
+		pass(time.Second)
+		for name, want := range map[string]int64{"b": 0, "d": 1} {
+			p := env.Open(c.Peer(name))
+			voters := &countedVoters{Voters: p.Records}
+			g := gate.New(p.Node, voters)
+			go g.Expire()
+			_, err := g.Acquire(c.soon(), "x", locker.Request{Try: true})
+			c.want(err, reservation.ErrReserved)
+			if pass(time.Second); voters.questions.Load() != want {
+				t.Errorf("%s has asked %d questions, want %d", name, voters.questions.Load(), want)
+			}
+		}
+	})
+}
+
 // leaveUntimed leaves a closed reservation of 30 s in relay's token, and none on the voters' disks.
 func (c cluster) leaveUntimed() {
 	c.want(c.at("a").Reservation("build").Acquire(c.soon(), 30*time.Second), nil)
@@ -60,13 +78,14 @@ func (c cluster) leaveUntimed() {
 	c.setFull(false, "a", "b", "c")
 }
 
-// The former owner's visits keep relay's token in use, and only the rival's tries cause reports.
+// The former owner's visits keep relay's token in use, and only the rival's tries cause reports. The
+// rival is at a spare, which has to ask the voters.
 func TestRareTriesEndAnUntimedReservation(t *testing.T) {
 	run(t, func(c cluster) {
 		c.leaveUntimed()
 		for range 2 {
 			c.visitFor(60)
-			c.tries(c.at("b"), conch.ErrTaken)
+			c.tries(c.at("d"), conch.ErrTaken)
 		}
 		c.visitFor(35)
 		c.tries(c.at("b"), nil)

@@ -182,9 +182,7 @@ func (n *Node) openNext(l *lock) bool {
 // grant gives the lock to the first waiter.
 func (n *Node) grant(o *algo.Output) {
 	l := n.locks[o.Lock]
-	if h := &l.waiters[0].hold; n.hides(h, o) {
-		h.hidden.Store(true)
-	}
+	n.screen(&l.waiters[0].hold, o)
 	if w := l.waiters[0]; !w.asked { // it has joined another one's request
 		n.record(trace.Event{Kind: trace.Request, Lock: o.Lock, Share: w.hold.about.Share, Waited: n.at.Sub(w.hold.since), Hidden: w.unlisted})
 	}

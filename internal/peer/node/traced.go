@@ -25,8 +25,8 @@ func (h *Hold) recordAdmission() {
 	}
 }
 
-// recordChange records the confirmed first write of a change. So a removal is in the trace before its
-// second write can let anybody in.
+// recordChange records a change once its first write is confirmed. A removal is always recorded before
+// the write that can let others in, even if that write is its only one.
 func (h *Hold) recordChange(c reservation.Change, written *reservation.Reservation) {
 	n := h.node
 	if n.cfg.Recorder == nil || !c.Selects(written) {

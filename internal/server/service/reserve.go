@@ -69,7 +69,10 @@ func decodeChange(r *conchv1.ReserveRequest) (c reservation.Change, err error) {
 	if c.Owner, err = reservation.OwnerName(r.GetOwner()); err != nil {
 		return c, invalid("%v", err)
 	}
-	c.Action, c.Length = reservation.Action(r.GetAction()), r.GetLength().AsDuration()
+	c.Action, c.Length, c.Final = reservation.Action(r.GetAction()), r.GetLength().AsDuration(), r.GetFinal()
+	if c.Final && c.Action != reservation.Remove {
+		return c, invalid("final: leave it out, or use ACTION_REMOVE")
+	}
 	return c, refuse(c.Check())
 }
 

@@ -108,6 +108,18 @@ func (s site) wantReserved(want bool) {
 	}
 }
 
+func TestOnlyARemovalIsFinal(t *testing.T) {
+	atSite(t, func(_ *testing.T, s site) {
+		s.reserve()
+		session, token := s.enter("PURPOSE_VISIT")
+		final := session + token + asTheOwner + `"final": true, `
+		s.want("ci", "Locks/Reserve", final+`"action": "ACTION_RENEW"`+forAnHour, "invalid_argument.*final: ")
+		s.wantReserved(true)
+		s.want("ci", "Locks/Reserve", final+`"action": "ACTION_REMOVE"`, "")
+		s.wantReserved(false)
+	})
+}
+
 // The name of the owner gives no rights.
 func TestRulesForReservations(t *testing.T) {
 	atSite(t, func(t *testing.T, s site) {

@@ -85,7 +85,7 @@ async def _remove(owner: Owner, limit: float) -> bool | None:
     """Remove a reservation, and report whether the owner had it. Return None after a failure."""
     had = None
     with contextlib.suppress(ConchError):
-        had = await within(limit, owner.remove(math.inf, patient=True))
+        had = await within(limit, owner.remove(math.inf, final=True))
     if not owner.client.closing:  # Otherwise close_client tries again.
         owner.client.leases.pop(owner.key, None)
     return had

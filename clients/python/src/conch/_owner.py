@@ -120,17 +120,18 @@ class Owner:
         await visit.memo.reserve(self._change(action, length), call_time(end))
         return sent
 
-    async def remove(self, end: float, patient: bool = False) -> bool:
+    async def remove(self, end: float, final: bool = False) -> bool:
         """Remove the reservation in a visit (L7), and report whether the owner had it.
 
-        A patient caller tries again while a peer or the disks are full, until it is cancelled.
+        The removal of a long lease is final: its owner never relies on the lock again. That removal
+        is repeated while a peer or the disks are full, until it is cancelled.
         """
         had, pauses = False, backoff(2.0)
 
         async def remove(visit: Tenure) -> None:
             nonlocal had
             had = True
-            await self.write(visit, REMOVE, 0, end)
+            await visit.memo.reserve({**self._change(REMOVE, 0), "final": final}, call_time(end))
 
         while True:
             try:
@@ -138,7 +139,7 @@ class Owner:
                     await self.visit(TO_VISIT, end, remove)
                 return had
             except ConchError as error:
-                if not patient or error.code != TooMany.code:
+                if not final or error.code != TooMany.code:
                     raise
             await asyncio.sleep(next(pauses))
 

@@ -210,7 +210,9 @@ type LocksClient interface {
 	// Acquire waits for a lock. With the request_id of a request that is open, or was
 	// granted, it is that request: so it can be called again after a broken connection.
 	// While it is under way the session does not end. NOT_FOUND: the session has
-	// ended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.
+	// ended. DEADLINE_EXCEEDED with the name NOT_ACQUIRED: wait is over or a try has failed, and the
+	// request is cancelled. If the call's own deadline passes, or the caller cancels the call, the
+	// request stays open and may still get the lock: call Cancel, or repeat Acquire.
 	// UNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,
 	// and its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is
 	// overloaded and takes no new holds. Nothing has happened then.
@@ -323,7 +325,9 @@ type LocksHandler interface {
 	// Acquire waits for a lock. With the request_id of a request that is open, or was
 	// granted, it is that request: so it can be called again after a broken connection.
 	// While it is under way the session does not end. NOT_FOUND: the session has
-	// ended. DEADLINE_EXCEEDED: the lock was not granted in that time; the request is cancelled.
+	// ended. DEADLINE_EXCEEDED with the name NOT_ACQUIRED: wait is over or a try has failed, and the
+	// request is cancelled. If the call's own deadline passes, or the caller cancels the call, the
+	// request stays open and may still get the lock: call Cancel, or repeat Acquire.
 	// UNAVAILABLE: the peer is stopping, or the call is a late copy: its hold was given back,
 	// and its asked_ns is not new. RESOURCE_EXHAUSTED: a limit is reached, or the peer is
 	// overloaded and takes no new holds. Nothing has happened then.

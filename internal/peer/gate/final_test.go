@@ -1,0 +1,130 @@
+package gate_test
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/testkit/holdkind"
+)
+
+var finalRemoval = reservation.Change{Action: reservation.Remove, Selector: build, Final: true}
+
+const oneWay = 20 * time.Millisecond
+
+// roundTrips returns how many round trips between the peers f takes.
+func (c cluster) roundTrips(f func()) int {
+	env.Open(c.Cluster).Delay(oneWay, oneWay)
+	began := time.Now()
+	f()
+	return int(time.Since(began).Round(2*oneWay) / (2 * oneWay))
+}
+
+func TestLongLeaseTakesTwoWrites(t *testing.T) {
+	both(t, func(c cluster, at func(string) *conch.Mutex) {
+		m, lease := at("a"), conch.WithLease(time.Hour)
+		first := c.lock(m, lease)
+		c.want(first.Unlock(), nil)
+		// Each entry and each write takes the next number, and a long lease enters twice.
+		if writes := c.lock(m, lease).Token() - first.Token() - 2; writes != 2 {
+			c.t.Errorf("a lock and an unlock took %d writes", writes)
+		}
+	})
+}
+
+func TestFinalRemovalInAStepClosesFirst(t *testing.T) {
+	run(t, func(c cluster) {
+		c.want(c.at("a").Reservation("build").Acquire(c.soon(), time.Hour), nil)
+		step := c.visit(reservation.ToStep)
+		if trips := c.roundTrips(func() { c.want(step.Reserve(c.soon(), finalRemoval), nil) }); trips != 2 {
+			t.Errorf("the removal took %d round trips", trips)
+		}
+	})
+}
+
+func TestFinalRemovalFreesNoOtherOwnersLock(t *testing.T) {
+	run(t, func(c cluster) {
+		c.want(c.at("a").Reservation("build").Acquire(c.soon(), time.Hour), nil)
+		v, foreign := c.visit(reservation.ToVisit), finalRemoval
+		foreign.Owner = "another"
+		c.want(v.Reserve(c.soon(), foreign), nil)
+		c.want(v.Release(), nil)
+		c.tries(c.at("b"), conch.ErrTaken)
+	})
+}
+
+// Only a stores the failed release, so the owner may go on once a is gone. Its name makes no difference.
+func TestFailedReleaseOfADetachedLockLetsNobodyIn(t *testing.T) {
+	both(t, func(c cluster, at func(string) *conch.Mutex) {
+		const owner = reservation.LeasePrefix + "build"
+		c.want(at("a").Reservation(owner).Acquire(c.soon(), time.Hour), nil)
+		pass(time.Second)
+		c.setFull(true, "b", "c")
+		c.want(c.Peer("a").SetNote(c.soon(), "other", 0, []byte("note"), operator), conch.ErrNotesFull)
+		_, err := at("a").Reservation(owner).Release(c.soon())
+		c.want(err, conch.ErrNotesFull)
+		pass(3 * ttl)
+		c.tries(at("a"), conch.ErrNotAcquired)
+		pass(3 * ttl)
+		c.Crash("a")
+		c.setFull(false, "b", "c")
+		pass(3 * ttl)
+		c.want(at("b").Reservation(owner).Renew(c.soon(), time.Hour), nil)
+	})
+}
+
+// The disks fill before Unlock, and store the removal later, while a rival keeps relay's token in use.
+func TestRefusedUnlockDoesNotRestartTheLease(t *testing.T) {
+	t.Parallel()
+	const length = 2 * time.Minute
+	all, two := []string{"a", "b", "c"}, []string{"b", "c"}
+	for name, tc := range map[string]struct {
+		full         []string
+		rival        string
+		outage, late time.Duration
+	}{
+		"all voters, until after the lease": {all, "b", length + 9*time.Second, 2 * time.Second},
+		"all voters, a little longer":       {all, "b", length + 11*time.Second, 2 * time.Second},
+		"two voters, for most of the lease": {two, "b", length - 20*time.Second, 2 * time.Second},
+		"the rival is at a spare":           {all, "d", length + 9*time.Second, 6 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(c cluster) {
+				holder := c.Client("a")
+				h := c.lock(holder.Mutex("x"), conch.WithLease(length), conch.WithWarnings(func(string) {}))
+				rival := c.rival(c.at(tc.rival))
+				c.setFull(true, tc.full...)
+				began := time.Now()
+				c.want(h.Unlock(), nil)
+				c.want(holder.Close(), nil)
+				c.waits(rival, tc.outage-time.Since(began))
+				c.setFull(false, tc.full...)
+				c.enters(rival, max(length-tc.outage, 0)+tc.late)
+			})
+		})
+	}
+}
+
+// The removal is only on the disk of a, which lets the next caller in.
+func TestUnconfirmedFinalRemovalIsLogged(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		log := make(reservationLog, 100)
+		c := cluster{holdkind.Step.Cluster(t, 3, func(cfg *conch.Config) {
+			cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		}), t}
+		log.want(t, "lock=first")
+		c.want(c.at("a").Reservation("build").Acquire(c.soon(), time.Hour), nil)
+		v := c.visit(reservation.ToVisit)
+		c.Cut("a")
+		c.want(v.Reserve(c.within(time.Second), finalRemoval), context.DeadlineExceeded)
+		c.want(v.Release(), nil)
+		c.tries(c.at("a"), nil)
+		log.want(t, "is not confirmed")
+	})
+}
