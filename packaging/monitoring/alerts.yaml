@@ -237,7 +237,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The state directory of the voter at {{ $labels.instance }} was renamed.
-          description: Rename it back, or restart the peer with the new path.
+          description: Restart the peer with the new path, never with a copy.
 
       - alert: ConchStoreBlank
         expr: conch_store_trouble{kind="blank"} == 1

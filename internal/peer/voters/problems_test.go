@@ -85,3 +85,12 @@ func TestNoChangeIsAdvisedThatTooFewCanStore(t *testing.T) {
 		}
 	}
 }
+
+func TestSmallClusterIsToldHowToStopForARepair(t *testing.T) {
+	for _, members := range []string{"a; failing=a", "a b; failing=a", "a b; failing=b"} {
+		stop := view.Status{Name: "a", Algorithm: "relay", Health: steady(members).Health()}.CanStop()
+		if stop.Safe || !strings.Contains(stop.Reason, "without this check") {
+			t.Errorf("%s: got %+v", members, stop)
+		}
+	}
+}
