@@ -58,15 +58,21 @@ func (h *healthFlags) check(cmd *cobra.Command) error {
 
 // health is what the checks have shown of a command. Its methods read no clock.
 type health struct {
-	countFrom time.Time // the end of the start period; zero once a check has passed
+	countFrom time.Time // the end of the latest start period
+	started   bool      // A check has passed.
+	passed    bool      // A check has passed since the latest start period began.
 	failures  int       // in a row
 }
 
-// after returns the health after a check that began at the given time.
+// after returns the health after a check that began at the given time. A pass ends only the first start
+// period, because a service that reloads may answer for a while before it closes its port.
 func (h health) after(r command.CheckResult, began time.Time) health {
 	switch {
 	case r == command.CheckResult{}:
-		return health{}
+		if !h.started {
+			h.countFrom = began
+		}
+		h.started, h.passed, h.failures = true, true, 0
 	case r.Unknown != "":
 		h.failures = 0
 	case !began.Before(h.countFrom):
@@ -78,8 +84,8 @@ func (h health) after(r command.CheckResult, began time.Time) health {
 // reloaded begins a new start period, but only if a check has passed since the last one began. Otherwise
 // regular reloads would protect a command that hangs for ever.
 func (h health) reloaded(periodEnd time.Time) health {
-	if h.countFrom.IsZero() {
-		return health{countFrom: periodEnd}
+	if h.passed {
+		return health{countFrom: periodEnd, started: true}
 	}
 	return h
 }
@@ -93,39 +99,48 @@ type monitor struct {
 	warn     func(string)
 }
 
-// await checks the command until it is unhealthy, and returns how the last check has failed. It returns ""
-// if the checks end for another reason.
+// await checks the command until it must be ended, and returns why. It returns "" if the checks end for
+// another reason.
 func (m monitor) await(ctx context.Context) (failure string) {
 	state, warned := health{countFrom: time.Now().Add(m.startPeriod)}, ""
-	noteReload := func() {
-		if m.reloaded.Swap(false) {
-			state = state.reloaded(time.Now().Add(m.startPeriod))
-		}
-	}
-	for backoff.Sleep(ctx, m.interval) && !m.stopping() {
-		noteReload()
+	for backoff.Sleep(ctx, m.interval) {
 		began := time.Now()
 		r, err := m.run(ctx, command.Check{Line: m.line, Timeout: m.interval})
-		switch {
-		case ctx.Err() != nil || m.stopping(): // A service fails its checks while it finishes its tasks.
+		switch news := r.Unknown != "" && r.Unknown != warned; {
+		case ctx.Err() != nil:
 			return ""
 		case err != nil:
 			m.warn(withoutChecks(err))
 			return ""
-		case r.Unknown != "" && r.Unknown != warned:
+		case news && !m.stopping():
 			m.warn("--health-cmd: " + r.Unknown + "; the command's health is unknown, and it keeps the lead")
 		}
 		state, warned = state.after(r, began), r.Unknown
-		noteReload() // A check that began before a reload must not end the new start period.
+		if m.reloaded.Swap(false) {
+			state = state.reloaded(time.Now().Add(m.startPeriod))
+		}
 		switch {
 		case state.failures < unhealthyAfter:
-		case r.TimedOut:
-			return fmt.Sprintf("took longer than --health-interval %s", m.interval)
+		case m.stopping():
+			m.warn("the command fails its health checks, but keeps the lead, because it was told to stop and may be finishing its tasks. If it hangs, use conch unlock --force")
+			return ""
 		default:
-			return fmt.Sprintf("exited with %d", r.Code)
+			return m.explain(state, r)
 		}
 	}
 	return ""
+}
+
+// explain says why a command counts as unhealthy.
+func (m monitor) explain(state health, last command.CheckResult) string {
+	how := fmt.Sprintf("exited with %d", last.Code)
+	if last.TimedOut {
+		how = fmt.Sprintf("took longer than --health-interval %s", m.interval)
+	}
+	if !state.started {
+		how += ". No check has passed since the start: try --health-cmd by hand, or raise --health-start-period"
+	}
+	return fmt.Sprintf("%d health checks in a row have failed; the last one %s", state.failures, how)
 }
 
 func withoutChecks(err error) string {
@@ -160,7 +175,7 @@ func (j *lockJob) watchHealth(ctx context.Context, hold *held, asked *atomic.Boo
 		}
 		select {
 		case j.abort <- struct{}{}:
-			m.warn(fmt.Sprintf("ending the command, because %d health checks in a row have failed; the last one %s", unhealthyAfter, failure))
+			m.warn("ending the command, because " + failure)
 		case <-running.Done():
 		}
 	})

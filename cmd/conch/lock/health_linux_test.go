@@ -3,6 +3,7 @@ package lock
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
@@ -60,6 +61,29 @@ func TestHealthSparesLongStop(t *testing.T) {
 			p.Expect("finished")
 		})
 	}
+}
+
+// A service that hangs after it was asked to stop is reported, and the advice ends it.
+func TestHealthReportsHangAfterAsk(t *testing.T) {
+	p, _, addr := checkedLeader(t, `test ! -e $LOG`, `trap 'touch $LOG' INT; echo begun; while :; do sleep 0.1; done`, "--on-ask", "INT")
+	p.Expect("begun")
+	conchtest.Start(t, addr, "ask", "x").Exits(0)
+	p.Await("use conch unlock --force")
+	conchtest.Start(t, addr, "unlock", "x", "--force", "--reason", "it hangs").Exits(0)
+	p.Expect("begun")
+}
+
+// A check can print while the log's reader hangs, and after that reader has ended.
+func TestHealthCheckIgnoresBadLog(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	log, pipe := newServiceLog(t), namedPipe(t)
+	line := `touch $LOG; exec "$0" lead x --health-interval 1s --health-cmd 'seq 50000 >&2 && echo pass $(wc -l <$LOG) >>$LOG' -- cat 2>"$1"`
+	child.Start(t, exec.Command("sh", "-c", line, os.Args[0], pipe.Name()), "CONCH_ADDR="+addr, "LOG="+string(log))
+	log.await(t, "pass 0")
+	_ = pipe.Close()
+	log.await(t, "pass 2")
 }
 
 // Two checks pass before the reload, and five fail during it.
@@ -132,4 +156,18 @@ func TestShellOfServiceAccount(t *testing.T) {
 	for _, shell := range []string{"", "/usr/sbin/nologin", "/bin/false", "/bin/true"} {
 		child.Start(t, child.Self("lock", "x", "--addr", addr, "-c", "exit 7"), "SHELL="+shell).Exits(7)
 	}
+}
+
+// In a script at a terminal, the command shares the script's process group. The SIGTERM that ends an
+// unhealthy command must not be taken for a signal to that whole group, which would end conch lead.
+func TestHealthInScriptAtTerminal(t *testing.T) {
+	longtest.Skip(t)
+	if _, err := exec.LookPath("script"); err != nil {
+		t.Skip(err)
+	}
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	line := os.Args[0] + " lead x --health-cmd false --health-interval 1s --health-start-period 0s -- sleep 1000; exit"
+	p := child.Start(t, exec.Command("script", "-qc", line, os.DevNull), "CONCH_ADDR="+addr, "SHELL=/bin/sh")
+	p.Await("this machine is a candidate again")
 }

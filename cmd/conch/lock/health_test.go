@@ -32,9 +32,11 @@ func TestHealthMonitor(t *testing.T) {
 		{"a start that never ends", "ffffffffffff", 6 * time.Minute, 0},
 		{"a slow reload", ".rfffffffff.", 0, 0},
 		{"a reload during a check that passes", ".Rfffffffff.", 0, 0},
-		{"failures after a reload", ".r.fff", 3 * time.Minute, 0},
+		{"a reload that closes the port late", ".R..fffffff.", 0, 0},
+		{"failures after a reload", ".r.........fff", 7 * time.Minute, 0},
 		{"reloads of a command that hangs", ".rrrrrrrrrrrrr", 7 * time.Minute, 0},
-		{"a long stop", ".ffsffff", 0, 0},
+		{"a short stop", ".s?f", 0, 0},
+		{"a long stop", ".ffsffff", 0, 1},
 		{"a missing program", ".ff????f.?", 0, 2},
 		{"a dead checker", ".ffkfff", 0, 1},
 	} {

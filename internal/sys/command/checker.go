@@ -20,6 +20,8 @@ const (
 	checkKillAfter = 100 * time.Millisecond
 	// checkerStopTime limits the wait for a checker's end.
 	checkerStopTime = 3 * time.Second
+	// checkerPatience is how long after a check's timeout the checker must have answered.
+	checkerPatience = time.Minute
 )
 
 var errCheckerGone = errors.New("the process that runs the checks has ended")
@@ -103,6 +105,8 @@ func (c *Checker) Run(ctx context.Context, check Check) (CheckResult, error) {
 		return result, nil
 	case <-c.gone:
 		return CheckResult{}, errCheckerGone
+	case <-time.After(max(check.Timeout, check.Timeout+checkerPatience)): // The sum can overflow.
+		return CheckResult{}, errors.New("the process that runs the checks does not answer")
 	case <-ctx.Done():
 		return CheckResult{}, ctx.Err()
 	}
@@ -134,6 +138,10 @@ func ServeChecks(keeper []string) error {
 		return err
 	}
 	defer func() { _ = null.Close() }()
+	stderr, err := lossyStderr()
+	if err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	checks := make(chan Check)
 	go func() {
@@ -143,10 +151,39 @@ func ServeChecks(keeper []string) error {
 	}()
 	for check := range checks {
 		spec := systemShell(check.Line)
-		spec.Stdin, spec.Stdout, spec.Keeper = null, null, keeper
+		spec.Stdin, spec.Stdout, spec.Stderr, spec.Keeper = null, null, stderr, keeper
 		_ = json.NewEncoder(os.Stdout).Encode(check.run(ctx, spec)) // If nobody reads, stdin ends, too.
 	}
 	return nil
+}
+
+// lossyStderr returns a pipe to our stderr that drops what cannot be written in time, so that a blocked or
+// closed log does not fail a check. The pipe is served until this process ends.
+func lossyStderr() (*os.File, error) {
+	r, w, err := Pipe()
+	if err != nil {
+		return nil, err
+	}
+	queue := make(chan string, 256)
+	go func() {
+		for text := range queue {
+			_, _ = os.Stderr.WriteString(text)
+		}
+	}()
+	go func() {
+		defer close(queue)
+		for buffer := make([]byte, 4096); ; {
+			n, err := r.Read(buffer)
+			if err != nil {
+				return
+			}
+			select {
+			case queue <- string(buffer[:n]):
+			default:
+			}
+		}
+	}()
+	return w, nil
 }
 
 func (c Check) run(ctx context.Context, spec Spec) CheckResult {
@@ -170,7 +207,7 @@ func (c Check) run(ctx context.Context, spec Spec) CheckResult {
 		return CheckResult{Unknown: "a signal has interrupted the check"}
 	}
 	// The exit code of a pipeline hides a missing program, and so does that of cmd.exe.
-	if name := missingProgram(ctx, c.Line); name != "" {
+	if name := missingProgram(limited, c.Line); name != "" {
 		return CheckResult{Unknown: name + " was not found"}
 	}
 	if meansNotRun(r.Code) {

@@ -33,8 +33,9 @@ func meansNotRun(code int) bool { return code == 126 || code == 127 }
 // missingProgram returns the first word of a line if that is a plain name which the shell cannot find.
 func missingProgram(ctx context.Context, line string) string {
 	first := regexp.MustCompile(`^\s*([\w./+-]+)(\s+[^\s(]|\s*$|[|;&])`).FindStringSubmatch(line)
-	if first == nil || exec.CommandContext(ctx, "/bin/sh", "-c", `command -v "$0"`, first[1]).Run() == nil {
+	if first == nil {
 		return ""
 	}
-	return first[1]
+	missing, _ := exec.CommandContext(ctx, "/bin/sh", "-c", `command -v "$0" >/dev/null || echo "$0"`, first[1]).Output()
+	return strings.TrimSpace(string(missing))
 }
