@@ -119,6 +119,8 @@ func TestFailedStart(t *testing.T) {
 			p.Peers, c.Serve = nil, taken
 			p.Invitation = invite.New([]string{"127.0.0.1:1"}, [32]byte{1}, false, time.Now()).Encode()
 		},
+		"Invitation":                  func(p *conch.Config, _ *serve.Config) { p.Peers = nil },
+		"Invitation without a name":   func(p *conch.Config, _ *serve.Config) { p.Peers, p.Name = nil, "" },
 		"Serve at the port for peers": func(p *conch.Config, c *serve.Config) { c.Serve = p.Peers["a"] },
 		"Admin":                       func(_ *conch.Config, c *serve.Config) { c.Admin = taken },
 		"Socket":                      func(_ *conch.Config, c *serve.Config) { c.Socket = strings.Repeat("x", 200) },

@@ -5,6 +5,8 @@
 //
 //	conch invite --new-cluster 10.0.0.1 10.0.0.2 10.0.0.3 >invitation
 //	service --invitation-file invitation --dir /var/lib/service/conch --http :8080
+//
+// The page docs/go.md runs three instances on one machine.
 package main
 
 import (
@@ -20,9 +22,11 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/serve"
 )
 
 func main() {
+	name := flag.String("name", "", "this instance's name in the cluster (default: the host name)")
 	dir := flag.String("dir", "conch", "this instance's state directory")
 	invitationFile := flag.String("invitation-file", "invitation", "the file with the invitation")
 	advertise := flag.String("advertise", "", "where the others reach this instance (default: found by itself)")
@@ -35,12 +39,14 @@ func main() {
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	peer, err := conch.Join(ctx, conch.Config{Dir: *dir, Invitation: string(invitation), Advertise: *advertise})
+	cfg := conch.Config{Name: *name, Dir: *dir, Invitation: string(invitation), Advertise: *advertise}
+	peer, err := serve.Join(ctx, cfg, serve.Config{})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer peer.Close() // gives the lock back, so that the next instance need not wait
-	s := &service{peer: peer}
+	log.Printf("%s has joined; see http://%s", peer.Name(), *addr)
+	s := &service{peer: peer.Peer}
 	server := http.Server{Addr: *addr, Handler: s}
 	context.AfterFunc(ctx, func() { server.Close() })
 	go s.collect(ctx, time.Second)

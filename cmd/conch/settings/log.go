@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/conchlock/conch/internal/peer/join"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -45,8 +46,9 @@ func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
 	return slog.New(handler), nil
 }
 
-// calmHandler writes warnings as plain lines. It is for a member whose log nobody has configured, and
-// which somebody probably watches in a terminal. It leaves out the records that are marked as routine.
+// calmHandler writes warnings and the progress of a join as plain lines. It is for a member whose log
+// nobody has configured, and which somebody probably watches in a terminal.
+// It leaves out the records that are marked as routine.
 type calmHandler struct {
 	out   io.Writer
 	attrs []slog.Attr
@@ -58,7 +60,9 @@ func (h calmHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 func (h calmHandler) WithGroup(string) slog.Handler { return h }
 
-func (calmHandler) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
+func (calmHandler) Enabled(ctx context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn || join.IsProgress(ctx)
+}
 
 func (h calmHandler) Handle(_ context.Context, r slog.Record) error {
 	r = r.Clone()

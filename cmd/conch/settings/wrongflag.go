@@ -88,5 +88,9 @@ func (p Peer) Explain(err error) error {
 	if flag := p.flagOf(wrong.Field); flag != "" {
 		return p.File.place(&FlagError{Flag: flag, What: fmt.Errorf(": %w", wrong.Err)})
 	}
+	if p.Kind == Gossiping && (wrong.Field == "Listen" || wrong.Field == "Advertise") {
+		return fmt.Errorf("%w. Add --listen HOST:PORT. If all peers run on this machine, give each its own ports, "+
+			"as in --listen 127.0.0.1:7401 --serf-addr 127.0.0.1:7951", wrong.Err)
+	}
 	return wrong.Err
 }

@@ -64,6 +64,23 @@ func TestFoundingFile(t *testing.T) {
 	})
 }
 
+func TestFoundingHostsWarnOnlyOfALongWait(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		const warning = "cannot join yet"
+		file := foundingFile("a.invalid", "b.invalid", "c.invalid")
+		w.wantWaiting(file, "a", "b")
+		w.start(file, "a", "b", "c")
+		w.awaitVoters("a", "[a b c]")
+		if strings.Contains(w.log.String(), warning) {
+			t.Fatal("a correct first start has warned")
+		}
+		_, err := w.tryFor(2*time.Minute, conch.Config{Name: "d", Invitation: foundingFile("d.invalid", "e.invalid")})
+		if log := w.log.String(); err == nil || strings.Count(log, warning) != 1 || !strings.Contains(log, "e.invalid") {
+			t.Errorf("want one warning that names the missing host; the error is %v", err)
+		}
+	})
+}
+
 func TestOldFileFoundsNothing(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		file := foundingFile("a.invalid", "b.invalid")

@@ -51,14 +51,16 @@ func (e *entrant) join(ctx context.Context, invitation invite.Invitation) error 
 		return err
 	}
 	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: retryMax}
+	began, wasUsual := time.Now(), false
 	for reason := "no member has answered yet"; ; {
 		err := j.round(ctx)
 		if err == nil || isRefusal(err) {
 			return err
 		}
-		if ctx.Err() == nil && err.Error() != reason {
-			reason = err.Error()
-			e.Logger.Warn("cannot join yet, and keeps trying", "invitation", invitation.ID(), "reason", reason)
+		usual := j.isUsualWait(time.Since(began))
+		if news := err.Error() != reason || usual != wasUsual; news && ctx.Err() == nil {
+			reason, wasUsual = err.Error(), usual
+			j.logWait(ctx, reason, usual)
 		}
 		if !pauses.Wait(ctx) {
 			return fmt.Errorf("cannot join the cluster (%s): %w", reason, context.Cause(ctx))
