@@ -13,7 +13,7 @@ import (
 	"github.com/conchlock/conch/internal/testkit/child"
 )
 
-// terminals are the three terminals of the README.
+// terminals are the three terminals of docs/study.md.
 type terminals struct {
 	t        *testing.T
 	dir      string
@@ -22,20 +22,20 @@ type terminals struct {
 
 func prepareTerminals(t *testing.T) terminals {
 	t.Helper()
-	readme, err := os.ReadFile("../../README.md")
+	page, err := os.ReadFile("../../docs/study.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines := regexp.MustCompile("```\nconch (demo prepare .*)\n(conch peer .*)\n```").FindStringSubmatch(string(readme))
+	lines := regexp.MustCompile("```\nconch (demo prepare .*)\n(conch peer .*)\n").FindStringSubmatch(string(page))
 	if lines == nil {
-		t.Fatal("the README does not have the commands")
+		t.Fatal("the page does not have the commands")
 	}
 	ts := terminals{t: t, dir: t.TempDir()}
 	prepare := ts.conch(lines[1])
 	prepare.Exits(exit.OK)
 	ts.commands = filepath.ToSlash(prepare.Printed())
 	if !strings.Contains(ts.commands, lines[2]) {
-		t.Fatalf("the README has\n%s\nbut the command prints\n%s", lines[2], ts.commands)
+		t.Fatalf("the page has\n%s\nbut the command prints\n%s", lines[2], ts.commands)
 	}
 	ts.conch(lines[1]).Exits(exit.Misused) // It does not reset a cluster that exists.
 	return ts
@@ -69,7 +69,7 @@ func (ts terminals) enter(p *child.Process) int {
 	return token
 }
 
-// The logs of the README's three terminals have no warning, and numbers as short as those of the
+// The logs of the three terminals have no warning, and numbers as short as those of the
 // report. A peer that is started again repeats no token, even without its directory.
 func TestThreeTerminals(t *testing.T) {
 	t.Parallel()

@@ -21,7 +21,8 @@ func prepare() *cobra.Command {
 		Short: "Prepare three peers that you start yourself, each in its own terminal",
 		Long: "Create a directory with a list of three peers on this machine, and a state directory for\n" +
 			"each. Print the commands that start them. As in the demo, the cluster is new, so its Lamport\n" +
-			"clocks and tokens start at 0. The peers can be stopped and started again like any others.",
+			"clocks and tokens start at 0. The peers can be stopped and started again like any others.\n" +
+			"They write their traces into the directory, for conch explain and conch report.",
 		Example: "  conch demo prepare study",
 		Args:    exit.Args("a new directory"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runPrepare(cmd, args[0]) },
@@ -45,9 +46,12 @@ func runPrepare(cmd *cobra.Command, dir string) error {
 	}
 	var commands strings.Builder
 	for _, name := range names {
-		fmt.Fprintf(&commands, "    conch peer --name %s --dir %s --peers-file %s 2>%s.log\n", name, quoted(filepath.Join(dir, name)), quoted(list), name)
+		fmt.Fprintf(&commands, "    conch peer --name %s --dir %s --trace-dir %s --peers-file %s 2>%s.log\n",
+			name, quoted(filepath.Join(dir, name)), quoted(dir), quoted(list), name)
 	}
-	return exit.Result(cmd, map[string]any{"dir": dir, "peers": names}, "Start each peer in a terminal of its own:\n\n%s", &commands)
+	return exit.Result(cmd, map[string]any{"dir": dir, "peers": names},
+		"Start each peer in a terminal of its own:\n\n%s\nType lock report, unlock report and quit there. Then make a report of the run:\n\n"+
+			"    conch report %s --assignment -o report.pdf\n", &commands, quoted(dir))
 }
 
 // quoted puts a path with spaces into the quotes that all shells understand.

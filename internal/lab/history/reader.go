@@ -126,13 +126,17 @@ func Dir(dir string, brief bool) ([]*Reader, []*Problem, error) {
 
 var errNoTrace = errors.New("there is no trace here (NAME" + trace.Suffix + ")")
 
-// instead says what else is in a folder that could be a trace, and what to do with it.
+// instead says how to get traces for a folder that has none, if possible from its other files.
 func instead(dir string, entries []fs.DirEntry) string {
 	for _, entry := range entries {
 		name := entry.Name()
 		switch base, packed := strings.CutSuffix(name, filepath.Ext(name)); {
 		case entry.IsDir():
-			if inside, _ := filepath.Glob(filepath.Join(dir, name, "*"+trace.Suffix)); len(inside) > 0 {
+			inside, _ := filepath.Glob(filepath.Join(dir, name, "*"+trace.Suffix))
+			if len(inside) == 1 && filepath.Base(inside[0]) == name+trace.Suffix { // a peer's state directory
+				return fmt.Sprintf(": copy %s and the traces of the other peers into %s", inside[0], dir)
+			}
+			if len(inside) > 0 {
 				return ": name the folder " + filepath.Join(dir, name)
 			}
 		case packed && strings.HasSuffix(base, trace.Suffix), strings.HasSuffix(name, ".jsonl"):
@@ -144,7 +148,7 @@ func instead(dir string, entries []fs.DirEntry) string {
 			return ": unpack " + name + " first"
 		}
 	}
-	return ""
+	return ": to record a run, start each peer with --trace-dir " + dir
 }
 
 // traceOf says to whose trace a file belongs, if it belongs to one.

@@ -108,6 +108,8 @@ func TestDirSaysWhatToDo(t *testing.T) {
 		"a.ndjson.txt": "rename a.ndjson.txt to a.ndjson",
 		"a.jsonl":      "rename a.jsonl to a.ndjson",
 		"run/a.ndjson": "name the folder ",
+		"a/a.ndjson":   "and the traces of the other peers into ",
+		"a/state.db":   "start each peer with --trace-dir ",
 		"notes.md":     "there is no trace here (NAME.ndjson)",
 	} {
 		dir := t.TempDir()

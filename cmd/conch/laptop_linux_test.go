@@ -1,0 +1,137 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
+)
+
+// newLaptop returns a machine with two addresses, on which the manual's ports are free.
+func newLaptop(t *testing.T) *machine {
+	t.Helper()
+	longtest.Skip(t)
+	t.Parallel()
+	m := newNetwork(t, 1).web(1)
+	m.asRoot("ip addr add 10.1.0.1/24 dev eth0")
+	return m
+}
+
+// commandsUnder returns the command lines between a heading of a page and the next heading.
+func commandsUnder(t *testing.T, page, heading string, want int) []string {
+	t.Helper()
+	text, err := os.ReadFile("../../" + page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	lines := regexp.MustCompile(`(?m)^(conch |go |\./).*`).FindAllString(section, -1)
+	if len(lines) != want {
+		t.Fatalf("%s has these commands under %q, want %d: %q", page, heading, want, lines)
+	}
+	return lines
+}
+
+func TestLaptopHandsInTheAssignment(t *testing.T) {
+	m := newLaptop(t)
+	lines := commandsUnder(t, "README.md", "The assignment", 5)
+	for _, demo := range lines[:3] {
+		m.says(0, demo, "Verdict: sound.")
+	}
+	m.says(0, lines[3], "enters with fencing token")
+	m.says(0, lines[4]+" --html report.html; head -c 4 report.pdf; cat report.html",
+		"%PDF", "Your Name", "example.org/you/conch", "Serf finds peers", "The crash.", "Appendix: the logs of run 3")
+}
+
+func TestLaptopStudiesByHand(t *testing.T) {
+	const page = "docs/study.md"
+	for dir, heading := range map[string]string{"study": "With a file", "flags": "With flags", "serf": "With Serf"} {
+		t.Run(dir, func(t *testing.T) {
+			m := newLaptop(t)
+			lines := commandsUnder(t, page, heading, 4)
+			m.run(0, lines[0])
+			var peers []*child.Process
+			for _, line := range lines[1:] {
+				peers = append(peers, m.peer(strings.TrimPrefix(line, "conch ")))
+			}
+			types := func(p *child.Process, command, answer string) {
+				fmt.Fprintln(p.In, command)
+				p.Await(answer)
+			}
+			a, c := peers[0], peers[2]
+			types(a, "lock report", "report: entered")
+			types(c, "lock report", "report: waiting")
+			types(a, "unlock report", "report: left")
+			c.Await("report: entered")
+			types(c, "unlock report", "report: left")
+			for _, p := range peers {
+				fmt.Fprintln(p.In, "quit")
+				p.Exits(0)
+			}
+			lines = append(commandsUnder(t, page, "Read the logs", 2), commandsUnder(t, page, "Make a report", 1)...)
+			for i, want := range []string{"Verdict: sound.", "c, with fencing token", "wrote report.pdf"} {
+				m.says(0, strings.Replace(lines[i], "study", dir, 1), want)
+			}
+		})
+	}
+}
+
+func TestLaptopIsToldTheFlagsForSerf(t *testing.T) {
+	m := newLaptop(t)
+	peer := func(name string) string {
+		return fmt.Sprintf("peer --name %s --dir %[1]s --join 10.0.0.1:7946 --voters a,b,c ", name)
+	}
+	m.says(exit.False, "conch "+peer("a"), "such as 10.0.0.1:7400", "Add --listen")
+	m.peer(peer("a") + "--listen 10.0.0.1:7400")
+	const ownPorts = "--listen 127.0.0.1:7401 --serf-addr 127.0.0.1:7951"
+	m.says(exit.False, "conch "+peer("b"), "in use", ownPorts)
+	m.peer(peer("b") + ownPorts)
+	m.run(0, "conch lock x --addr unix:b/conch.sock -- true")
+}
+
+func TestLaptopRunsThreeReplicas(t *testing.T) {
+	m := newLaptop(t)
+	lines := commandsUnder(t, "docs/go.md", "Three replicas on one laptop", 6)
+	build := exec.Command("go", "build", "-C", "../..", "-o", m.home(), strings.TrimPrefix(lines[0], "go build "))
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	m.run(0, lines[1])
+	a := m.start("exec " + lines[2])
+	a.Await("INFO waiting for the other hosts")
+	replicas := []*child.Process{a, m.start("exec " + lines[3]), m.start("exec " + lines[4])}
+	m.await(lines[5] + " | grep '" + healthy + "'")
+	for _, p := range replicas {
+		if p.Await("has joined"); strings.Contains(p.Printed(), "WARN") {
+			t.Errorf("a correct first start warns:\n%s", p.Printed())
+		}
+	}
+	stop(t, a)
+	m.await(`conch why collector --addr unix:b/conch.sock --json | tr -d ' \n' | grep '"holder":{[^}]*"peer":"[bc]"'`)
+	m.start("exec " + lines[2]).Await("has joined")
+}
+
+func TestLaptopIsToldWhichHostsAreMissing(t *testing.T) {
+	m := newLaptop(t)
+	m.invite("--new-cluster 10.0.0.1 10.0.0.1:7402")
+	m.start("exec conch peer --invitation-file invitation").Await("waiting for the other hosts of the founding file (10.0.0.1:7402")
+}
+
+func TestLaptopPeersExcludeEachOther(t *testing.T) {
+	m := newLaptop(t)
+	lines := commandsUnder(t, "docs/deploy.md", "A local cluster", 5)[2:]
+	m.peer(strings.TrimPrefix(lines[0], "conch "))
+	for _, line := range lines[1:] {
+		m.invite("--addr unix:a/conch.sock")
+		m.peer(strings.NewReplacer("conch ", "", "INVITATION", "$(cat invitation)").Replace(line))
+	}
+	m.start("exec conch lock x --addr unix:a/conch.sock -c 'echo inside; cat'").Await("inside")
+	m.await("conch lock x --addr unix:c/conch.sock --try -- true 2>&1 | grep 'held by'")
+}
