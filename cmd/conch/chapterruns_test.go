@@ -140,9 +140,9 @@ func TestChaptersStories(t *testing.T) {
 	}
 }
 
-// cited is a message, or the fencing number of an entry, that a sentence speaks of: the
+// cited is a message, or the fencing token of an entry, that a sentence speaks of: the
 // kind and the number as they stand in the picture, and from whom to whom.
-var cited = regexp.MustCompile("`([a-z]+) ([0-9]+)`(?: from ([a-z]) to ([a-z](?:, [a-z]\\b)*(?: and [a-z]\\b)?))?")
+var cited = regexp.MustCompile("`([a-z]+|fencing token) ([0-9]+)`(?: from ([a-z]) to ([a-z](?:, [a-z]\\b)*(?: and [a-z]\\b)?))?")
 
 // What the sentences of a chapter say of its run is in the traces: every message
 // and every token.
@@ -160,8 +160,8 @@ func TestChaptersSentences(t *testing.T) {
 		}
 		for _, c := range found {
 			if c[3] == "" {
-				if c[1] != "number" || !facts["enter "+c[2]] {
-					t.Errorf("%s: %s: nobody entered with that fencing number; of a message, say from whom to whom", path, c[0])
+				if c[1] != "fencing token" || !facts["enter "+c[2]] {
+					t.Errorf("%s: %s: nobody entered with that fencing token; of a message, say from whom to whom", path, c[0])
 				}
 				continue
 			}

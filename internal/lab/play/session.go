@@ -92,7 +92,7 @@ var ops = [256]struct {
 	Share:   {1, sim.Request, "%s asks to share the lock."},
 	Cancel:  {1, sim.Cancel, "%s gives up its request."},
 	Release: {1, sim.Release, "%s leaves."},
-	Write:   {1, 0, "%s writes with fencing number %d, and the resource accepts it."},
+	Write:   {1, 0, "%s writes with fencing token %d, and the resource accepts it."},
 	Cut:     {2, 0, "Nothing gets from %s to %s any more."},
 	Mend:    {2, 0, "Messages get from %s to %s again."},
 	Part:    {2, 0, "The link between %s and %s is cut."},

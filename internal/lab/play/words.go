@@ -20,7 +20,7 @@ func (w *world) sentence(s Step, e sim.Event) string {
 	case Write:
 		token := w.peers[s.Peer].token
 		if !w.resource.ok {
-			return fmt.Sprintf("%s writes with fencing number %d. The resource has seen %d, and refuses.", name(s.Peer), token, w.resource.token)
+			return fmt.Sprintf("%s writes with fencing token %d. The resource has seen %d, and refuses.", name(s.Peer), token, w.resource.token)
 		}
 		about = append(about, token)
 	}
@@ -49,7 +49,7 @@ func told(outputs []algo.Output) []string {
 			}
 			lines = append(lines, fmt.Sprintf("sends %s to %s: %s", o.Message.Kind(), list(to), why))
 		case algo.Enter:
-			lines = append(lines, fmt.Sprintf("enters with fencing number %d: %s", o.Token, why))
+			lines = append(lines, fmt.Sprintf("enters with fencing token %d: %s", o.Token, why))
 		case algo.Extend:
 			lines = append(lines, "may stay longer: "+why)
 		case algo.Lost:

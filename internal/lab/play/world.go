@@ -167,7 +167,7 @@ func (w *world) refusal(s Step) string {
 	case Meet, Recover:
 		return unless(w.talks(i, j), "they cannot talk to each other")
 	case Write:
-		return unless(is == running && w.peers[i].token > 0, "it has no fencing number yet")
+		return unless(is == running && w.peers[i].token > 0, "it has no fencing token yet")
 	default:
 		return unless(is == running, "it is paused or dead")
 	}

@@ -131,7 +131,7 @@ func logText(e *trace.Event, locks bool) string {
 			b.WriteString(" of " + e.Algorithm)
 		}
 	case trace.Enter, trace.Extend, trace.Exit, trace.Lost, trace.Ticket, trace.LetGo, trace.Resume:
-		fmt.Fprintf(&b, " fencing-number=%d", e.Token)
+		fmt.Fprintf(&b, " fencing-token=%d", e.Token)
 	}
 	if e.Lease > 0 {
 		fmt.Fprintf(&b, " lease=%v", e.Lease)
@@ -163,7 +163,7 @@ func (r *run) section(d *draft, most int) error {
 	defer f.Close()
 	log := document.Log{ID: r.id("section")}
 	d.heading(2, "", "The shared file, ", mono(check.SectionFile))
-	d.paragraph("Every peer appends a line when it has entered and another before it leaves, with its fencing number.")
+	d.paragraph("Every peer appends a line when it has entered and another before it leaves, with its fencing token.")
 	lines := bufio.NewScanner(plain.Reader(f))
 	n := 0
 	for lines.Scan() {

@@ -80,7 +80,7 @@ func (a *assignment) system() {
 	a.add(document.Code{Lines: []string{
 		"go run ./cmd/conch demo prepare study",
 		"go run ./cmd/conch peer --name a" + algorithm + ` \`,
-		"    --dir study/a --peers-file study/peers.txt 2>a.log",
+		"    --dir study/a --trace-dir study --peers-file study/peers.txt 2>a.log",
 	}})
 	a.paragraph("Type ", mono("lock report"), " in two of the terminals. One peer enters, and the other waits until you type ",
 		mono("unlock report"), " at the first. ", mono("a.log"), " has the messages that lead to an entry, but no upkeep, ",
@@ -131,8 +131,8 @@ func (a *assignment) algorithms() {
 	a.part("algorithm", title)
 	a.paragraph("Every peer keeps a ", bold("Lamport clock"), ", a counter that grows with each step and moves past the time ",
 		"of each message received. A request is ", bold("stamped"), " with that time and the peer's name, as in 5.b. All peers ",
-		"order stamps in the same way, and the lower one is older. Each entry gets a ", bold("fencing number"),
-		", which is larger than those of all earlier entries that exclude it. In mutual exclusion, every entry excludes all others.")
+		"order stamps in the same way, and the lower one is older. Each entry gets a ", bold("fencing token"),
+		", a number that is larger than those of all earlier entries that exclude it. In mutual exclusion, every entry excludes all others.")
 	a.eachAlgorithm(func(x *Algorithm) {
 		a.paragraph(x.Primer.Idea)
 		a.add(ruleList(x.Primer))
@@ -226,7 +226,7 @@ func checked(rule string) string {
 	}
 	return cmp.Or(map[string]string{
 		"mutual exclusion": "Mutual exclusion",
-		"fencing tokens":   "Fencing numbers grow from entry to entry",
+		"fencing tokens":   "Fencing tokens grow from entry to entry",
 		"requests":         "Requests, entries and exits match up",
 		"links":            "Messages arrived in order, none twice",
 		"the record":       "The logs are complete",

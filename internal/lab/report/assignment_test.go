@@ -107,7 +107,7 @@ func TestAssignmentOfEachAlgorithm(t *testing.T) {
 			}
 		}
 		said := handIn(t, dir)
-		for _, want := range []string{"The algorithm: " + name, p.Idea, p.Safe, p.Live, "This is entry ", " enters the critical section with fencing number "} {
+		for _, want := range []string{"The algorithm: " + name, p.Idea, p.Safe, p.Live, "This is entry ", " enters the critical section with fencing token "} {
 			if !strings.Contains(said, want) {
 				t.Errorf("%s: the report does not say %q", name, want)
 			}
@@ -126,9 +126,9 @@ func TestAssignmentChoosesItsRuns(t *testing.T) {
 	said := handIn(t, recorded(t, "relay"), recorded(t, "ricart-agrawala"))
 	for _, want := range []string{
 		"This is entry 3 of run 2,", "So the exit happened before the entry",
-		"In run 1, peer a entered at a:", " with fencing number 1 and a lease of ",
-		"Then b was elected by c and itself, which are 2 of the 3 voters. Peer b entered at b:", "with fencing number 65538",
-		"drawn: killed\n", "drawn: number 65538\n",
+		"In run 1, peer a entered at a:", " with fencing token 1 and a lease of ",
+		"Then b was elected by c and itself, which are 2 of the 3 voters. Peer b entered at b:", "with fencing token 65538",
+		"drawn: killed\n", "drawn: fencing token 65538\n",
 		primer.Of("relay").Crash, primer.Of("ricart-agrawala").Safe,
 	} {
 		if !strings.Contains(said, want) {

@@ -101,7 +101,7 @@ func (a *assignment) crash() {
 		lease = " and a lease of " + roughly(time.Duration(e.Lease))
 	}
 	text := say(bold("The crash. "), fmt.Sprintf("In run %d, peer %s entered at ", r.number, b.Peer), r.at(b.Line, false),
-		fmt.Sprintf(" with fencing number %d%s", b.Token, lease), fate)
+		fmt.Sprintf(" with fencing token %d%s", b.Token, lease), fate)
 	if x := a.Algorithms(r.algorithm()); x != nil {
 		text = say(text, x.Primer.Crash)
 	}
@@ -117,7 +117,7 @@ func (a *assignment) crash() {
 		a.quote(r, list[0], won)
 		text = say(text, r.standstill(list[0].story, a.election(r, next)))
 	}
-	text = say(text, "Peer ", string(next.peer), " entered at ", r.line(next.pos, false), fmt.Sprintf(" with fencing number %d", next.token))
+	text = say(text, "Peer ", string(next.peer), " entered at ", r.line(next.pos, false), fmt.Sprintf(" with fencing token %d", next.token))
 	if b.After > 0 {
 		text = say(text, ", ", roughly(time.Duration(b.After)), " after the hold of ", string(b.Peer), " had ended")
 	}
@@ -215,7 +215,7 @@ func logged(e *trace.Event) document.Text {
 	case e.Kind == trace.Request:
 		text = say(text, " (stamp ", e.Stamp().String(), ")")
 	case e.Kind == trace.Enter:
-		text = say(text, fmt.Sprintf(" with fencing number %d", e.Token))
+		text = say(text, fmt.Sprintf(" with fencing token %d", e.Token))
 	case e.Reason != "" && e.Kind != trace.Note:
 		text = say(text, ": ", wording.Cut(e.Reason, 100))
 	}

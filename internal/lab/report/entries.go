@@ -27,9 +27,9 @@ func (r *run) order(d *draft) {
 		d.paragraph("Nobody entered.")
 		return
 	}
-	d.paragraph("Entries are numbered in the order of their fencing numbers. A request is named by its stamp: its Lamport time and its peer. Of two requests, the one with the lower time is older. If the times are equal, the names of the peers decide.")
+	d.paragraph("Entries are numbered in the order of their fencing tokens. A request is named by its stamp: its Lamport time and its peer. Of two requests, the one with the lower time is older. If the times are equal, the names of the peers decide.")
 	t := document.Table{
-		Head:    cells("entry", "peer", "request", "number", "waited", "inside", "asked", "entered", "left"),
+		Head:    cells("entry", "peer", "request", "fencing token", "waited", "inside", "asked", "entered", "left"),
 		Columns: []document.Column{document.Right, document.Left, document.Left, document.Right, document.Right, document.Right},
 		ID:      r.id("entries"), Caption: say("Entries of lock ", quote(l.name), ", each with the lines of its request, its entry and its exit."),
 	}

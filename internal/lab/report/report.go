@@ -188,7 +188,7 @@ func words(d *draft) {
 		term("Happened before:", "an event happened before another if it was earlier at the same peer, or if it sent a message that the other received, or if a chain of such steps leads from one to the other. Nothing else is certain about the order of events at different peers."),
 		term("Clock, Lamport time:", "each peer counts its steps. When it receives a message with a larger number, it continues from there. So if an event happened before another, its number is smaller."),
 		term("Stamp:", "the Lamport time of a request and the name of its peer, such as 5.b. No two requests have the same stamp, so all peers put them in the same order."),
-		term("Fencing number (fencing token):", "a number that comes with each entry and is larger than those of all earlier entries that exclude it. Whatever the lock protects can refuse a number that is smaller than one it has seen."),
+		term("Fencing token:", "a number that comes with each entry and is larger than those of all earlier entries that exclude it. Whatever the lock protects can refuse a number that is smaller than one it has seen. Some algorithms also pass a token from peer to peer, which is something else: the right to enter."),
 	}}
 	d.add(document.Heading{Level: 1, ID: "words", Text: say("Terms"), Here: true})
 	d.paragraph("Programs on different machines share something that only one of them may use at a time. They share no memory and no clock, and there is no server. All they can do is send each other messages, which take time. This report shows how they agreed, and proves it from their logs.")

@@ -15,7 +15,7 @@ func (a *assignment) requirements() {
 		t.Rows = append(t.Rows, cells(bold(what), how, evidence))
 	}
 	row("R1: peers, and a critical section that any node may request at any time",
-		say("All peers run the same program, and none coordinates the others. In the runs, each peer asks after random pauses."),
+		say("All peers run the same program, and none coordinates the others. Each peer decides for itself when it asks."),
 		say(to("algorithm", "Section 3"), ". ", a.ofRun(a.calm, a.calm.someLines("requests at ", a.calm.requests()))))
 	row("R2: safety", say("At most one peer is inside. The algorithm ensures it, and a checker confirms it from the logs."),
 		say(to("why", "Section 7"), ". ", a.ofShown(func(r *run) document.Text { return say("verdict ", bold(verdictIn(r.verdict.Verdict))) })))

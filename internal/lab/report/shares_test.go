@@ -28,9 +28,9 @@ func TestReportOfShares(t *testing.T) {
 	said := text(compose(t, options(), dir).Blocks)
 	for _, want := range []string{
 		"No lock had more holders than it has room for",
-		"b entered second because there was room beside a (fencing number 1, shared).",
-		"c entered third because a was inside when it asked (fencing number 1, shared)",
-		"a entered eighth because c was inside when it asked (fencing number 6, 1 of 3 parts)",
+		"b entered second because there was room beside a (fencing token 1, shared).",
+		"c entered third because a was inside when it asked (fencing token 1, shared)",
+		"a entered eighth because c was inside when it asked (fencing token 6, 1 of 3 parts)",
 		"until it let others in beside it",
 		"| 8 (1 of 3 parts) |",
 	} {

@@ -59,7 +59,7 @@ func (r *run) judged(d *draft) {
 		if v.Totals.Shared > 0 {
 			text = "No lock had more holders than it has room for"
 		}
-		text += ", fencing numbers grew from entry to entry, and " + everyRequest([]*run{r}) + " was answered."
+		text += ", fencing tokens grew from entry to entry, and " + everyRequest([]*run{r}) + " was answered."
 	case check.False:
 		text = "A rule is broken. The lines below prove it."
 	default:

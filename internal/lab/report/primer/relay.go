@@ -37,8 +37,8 @@ func relay() *Primer {
 			"the oldest request collects all of them (rules B and C). In both cases the peer enters.",
 		Crash: "No peer is told of the crash, and a dead peer looks just like a slow one. So the others wait until the " +
 			"votes that they lent have expired (rule F), and then elect the oldest request (rule B). The new term skips " +
-			"every fencing number that the old one could have used. If the old holder was only paused and writes later, " +
-			"the resource can recognize its smaller number and refuse the write.",
+			"every fencing token that the old one could have used. If the old holder was only paused and writes later, " +
+			"the resource can recognize its smaller fencing token and refuse the write.",
 		Limits: "Safety assumes that the peers' clocks run at nearly the same rate (within 0.1 % by default); what they show " +
 			"does not matter. Liveness assumes that holders leave, that the waiting peer can reach a majority of the " +
 			"voters, and that a round trip takes less than a quarter of a lease. Three voters tolerate one crash, and five " +

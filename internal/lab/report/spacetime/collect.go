@@ -348,7 +348,7 @@ func (s *step) tip(e *history.Merged) {
 	}
 	text := trace.Phrase(&e.Event)
 	if e.Kind == trace.Enter || e.Kind == trace.Resume {
-		text += " with fencing number " + strconv.FormatUint(uint64(e.Token), 10) + portion(e.Share)
+		text += " with fencing token " + strconv.FormatUint(uint64(e.Token), 10) + portion(e.Share)
 	}
 	if e.Reason != "" && e.Kind != trace.Note {
 		text += ": " + e.Reason

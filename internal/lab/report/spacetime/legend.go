@@ -39,7 +39,7 @@ func (s *sheet) legend() legend {
 	add("waits for the lock", func(p *page, x, y float64) {
 		p.d.Add(drawing.Box{X: x, Y: y - 2.5, Width: 20, Height: 5, Fill: drawing.Waiting, Outline: drawing.Waiting, Hatched: true})
 	})
-	add("holds it, with this fencing number", func(p *page, x, y float64) {
+	add("holds it, with this fencing token", func(p *page, x, y float64) {
 		p.d.Add(drawing.Box{X: x, Y: y - 4.5, Width: 20, Height: 9, Round: 1.5, Fill: drawing.Holding})
 	})
 	if slices.ContainsFunc(s.bars, func(b *bar) bool { return !b.share.Whole() }) {

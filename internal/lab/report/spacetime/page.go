@@ -172,7 +172,7 @@ func (p *page) drawBars() {
 		box := drawing.Box{Fill: drawing.Waiting, Outline: drawing.Waiting, Hatched: true, Tip: string(p.peers[b.who]) + " waits"}
 		if b.kind == holding {
 			left, width = p.slot(b)
-			box = drawing.Box{Fill: drawing.Holding, Round: 1.5, Tip: fmt.Sprintf("%s holds the lock with fencing number %d%s", p.peers[b.who], b.token, portion(b.share))}
+			box = drawing.Box{Fill: drawing.Holding, Round: 1.5, Tip: fmt.Sprintf("%s holds the lock with fencing token %d%s", p.peers[b.who], b.token, portion(b.share))}
 		}
 		if !b.from.at.IsZero() && !b.to.at.IsZero() {
 			box.Tip += ", " + milliseconds(b.to.at.Sub(b.from.at))
@@ -259,7 +259,7 @@ func (p *page) markTexts() []drawing.Text {
 
 // token is how a hold is labelled.
 func (p *page) token(token algo.Token) string {
-	text := fmt.Sprintf("number %d", token)
+	text := fmt.Sprintf("fencing token %d", token)
 	if drawing.TextWidth(text, p.size)+holdHalf+8 > p.gap {
 		text = fmt.Sprint(token)
 	}

@@ -37,7 +37,7 @@ func duration(d time.Duration) string {
 // title says what is shown, in a few words.
 func (t *Timeline) title() string {
 	if t.path != nil {
-		return fmt.Sprintf("Entry %d of lock %q: %s, with fencing number %d", t.path.Entry, t.lock, t.path.Peer, t.path.Token)
+		return fmt.Sprintf("Entry %d of lock %q: %s, with fencing token %d", t.path.Entry, t.lock, t.path.Peer, t.path.Token)
 	}
 	return fmt.Sprintf("Lock %q: %s, %s, %s", t.lock, wording.Count(len(t.peers), "peer"), wording.Count(len(t.entries(0, len(t.rows))), "entry"),
 		wording.Count(len(t.arrows), "message"))
@@ -80,7 +80,7 @@ func (s *sheet) describe(from, to int) string {
 			fmt.Fprintf(&b, " And %d more.", len(entries)-most)
 			break
 		}
-		fmt.Fprintf(&b, " %s enters with fencing number %d%s at %s ms.", s.peers[e.who], e.token, portion(e.share), s.ms(e.at))
+		fmt.Fprintf(&b, " %s enters with fencing token %d%s at %s ms.", s.peers[e.who], e.token, portion(e.share), s.ms(e.at))
 	}
 	sent, lost := 0, 0
 	for _, a := range s.arrows {
@@ -117,7 +117,7 @@ func (t *Timeline) names() string {
 func (m mark) word() string {
 	switch m.kind {
 	case trace.Enter:
-		return fmt.Sprintf("number %d", m.token)
+		return fmt.Sprintf("fencing token %d", m.token)
 	case trace.Extend:
 		return "lets others in"
 	case trace.Cancel:

@@ -76,7 +76,7 @@ func (t *tale) nobodyInside() string {
 	enter := t.entries[i]
 	if how := t.endOf(enter); how == trace.Crash || how == trace.Start {
 		before := max(0, t.request.At.Sub(death(t.ends[enter]).At))
-		text += fmt.Sprintf(" (%s had been killed inside, with fencing number %d, %s before)", t.ends[enter].Peer, enter.Token, length(before))
+		text += fmt.Sprintf(" (%s had been killed inside, with fencing token %d, %s before)", t.ends[enter].Peer, enter.Token, length(before))
 	}
 	return text
 }

@@ -36,7 +36,7 @@ func (p *Part) words() string {
 	case Message:
 		return fmt.Sprintf("%s from %s to %s", plain(p.Message), p.Peer, p.Other)
 	case Inside:
-		return fmt.Sprintf("%s was inside, with fencing number %d%s", p.Peer, p.Token, why)
+		return fmt.Sprintf("%s was inside, with fencing token %d%s", p.Peer, p.Token, why)
 	case Wish:
 		if p.Why != "" {
 			return fmt.Sprintf("%s wanted it, too, %s", p.Peer, p.Why)
@@ -103,7 +103,7 @@ func (s *Story) table() []string {
 // place, a line for each row, with the Lamport time and the milliseconds since
 // the request, and what the entry waited for.
 func (s *Story) Lines() []string {
-	title := fmt.Sprintf("Entry %d of lock %q: %s, with fencing number %d", s.Entry, s.Lock, s.Peer, s.Token)
+	title := fmt.Sprintf("Entry %d of lock %q: %s, with fencing token %d", s.Entry, s.Lock, s.Peer, s.Token)
 	if s.Portion != "" {
 		title += " (" + s.Portion + ")"
 	}

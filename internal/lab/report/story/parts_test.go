@@ -106,7 +106,7 @@ func TestPartsByClock(t *testing.T) {
 	s.event("b", trace.Event{Kind: trace.Enter, Token: 1})
 	s.event("b", trace.Event{Kind: trace.Crash})
 	s.event("c", trace.Event{Kind: trace.Enter, Token: 2})
-	want := "b waited for a timer 2ms; b was inside, with fencing number 1, until it was killed 1ms; c waited for a timer, after b had been killed inside 1ms"
+	want := "b waited for a timer 2ms; b was inside, with fencing token 1, until it was killed 1ms; c waited for a timer, after b had been killed inside 1ms"
 	if got := s.parts(t, 2); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -127,7 +127,7 @@ func TestNothingAfterTheEntry(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Join(story.Lines(), "\n")
-	if strings.Contains(text, "loses the lock") || !strings.Contains(text, "b was inside when it asked (fencing number 1), and had lost the lock when it noticed that, at +4.00 ms") {
+	if strings.Contains(text, "loses the lock") || !strings.Contains(text, "b was inside when it asked (fencing token 1), and had lost the lock when it noticed that, at +4.00 ms") {
 		t.Error(text)
 	}
 }

@@ -130,7 +130,7 @@ func (t *tale) company() string {
 
 // mention names the hold of an entry by its token, and says how much of the lock it took.
 func mention(enter *node) string {
-	return fmt.Sprintf("fencing number %d%s", enter.Token, portion(enter))
+	return fmt.Sprintf("fencing token %d%s", enter.Token, portion(enter))
 }
 
 // portion adds how much of a lock somebody takes, if that is not all of it.

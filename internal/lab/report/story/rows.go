@@ -102,19 +102,19 @@ func (t *tale) did(n *node) (did, why string) {
 		return "makes request " + n.Stamp().String(), why
 	case trace.Enter:
 		if n.Share.Whole() {
-			return fmt.Sprintf("enters with fencing number %d", n.Token), why
+			return fmt.Sprintf("enters with fencing token %d", n.Token), why
 		}
-		return fmt.Sprintf("enters with fencing number %d (%s)", n.Token, trace.Portion(n.Share)), why
+		return fmt.Sprintf("enters with fencing token %d (%s)", n.Token, trace.Portion(n.Share)), why
 	case trace.Extend:
 		if !n.Share.Whole() {
-			return fmt.Sprintf("lets others in beside it (fencing number %d, %s)", n.Token, trace.Portion(n.Share)), ""
+			return fmt.Sprintf("lets others in beside it (fencing token %d, %s)", n.Token, trace.Portion(n.Share)), ""
 		}
 	case trace.Exit:
-		return fmt.Sprintf("leaves (fencing number %d)", n.Token), why
+		return fmt.Sprintf("leaves (fencing token %d)", n.Token), why
 	case trace.Lost:
-		return fmt.Sprintf("loses the lock (fencing number %d)", n.Token), why
+		return fmt.Sprintf("loses the lock (fencing token %d)", n.Token), why
 	case trace.LetGo, trace.Resume:
-		return fmt.Sprintf("%s (fencing number %d)", trace.Phrase(&n.Event), n.Token), why
+		return fmt.Sprintf("%s (fencing token %d)", trace.Phrase(&n.Event), n.Token), why
 	case trace.Crash:
 		return "is killed" + t.hadToken(n), why
 	case trace.Start:
@@ -134,7 +134,7 @@ func (t *tale) did(n *node) (did, why string) {
 // hadToken says in which hold a peer was killed.
 func (t *tale) hadToken(n *node) string {
 	if enter := t.endedWith(n); enter != nil {
-		return fmt.Sprintf(" inside, with fencing number %d", enter.Token)
+		return fmt.Sprintf(" inside, with fencing token %d", enter.Token)
 	}
 	return ""
 }

@@ -223,7 +223,7 @@ func TestEveryStoryEndsWell(t *testing.T) {
 			}
 			lines := story.Lines()
 			text := strings.Join(lines, "\n")
-			if strings.Count(text, "asks for the lock") != 1 || !strings.Contains(text, " and enters with fencing number") || len(lines) > 40 {
+			if strings.Count(text, "asks for the lock") != 1 || !strings.Contains(text, " and enters with fencing token") || len(lines) > 40 {
 				t.Errorf("seed %d:\n%s", seed, text)
 			}
 		}
