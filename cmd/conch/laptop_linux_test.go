@@ -39,6 +39,21 @@ func commandsUnder(t *testing.T, page, heading string, want int) []string {
 	return lines
 }
 
+func TestLaptopGetsTheMessageOfTheREADME(t *testing.T) {
+	m := newLaptop(t)
+	page, err := os.ReadFile("../../README.md")
+	shown := regexp.MustCompile(`(?s)\* +(conch lock [^\n]*) -- .*\n(NEW: .*? COMMAND)`).FindStringSubmatch(string(page))
+	if shown == nil {
+		t.Fatalf("the README lacks the job or its message: %v", err)
+	}
+	m.peer("init --local")
+	// With --once, no period can end during the test.
+	job := regexp.MustCompile(`--schedule .* --zone \S+`).ReplaceAllString(shown[1], "--once today")
+	m.run(2, strings.Replace(job, "--retry-after 2m", "--retry-after 1ms", 1)+` -c 'echo "FATAL: password authentication failed" >&2; exit 2'`)
+	message, _, _ := strings.Cut(strings.ReplaceAll(shown[2], "\n", " "), "). ")
+	m.says(0, "conch alerts -c cat", strings.Split(message, "03:04 CET")...)
+}
+
 func TestLaptopHandsInTheAssignment(t *testing.T) {
 	m := newLaptop(t)
 	lines := commandsUnder(t, "README.md", "The assignment", 5)

@@ -78,7 +78,8 @@ func crontabLine(t *testing.T) string {
 	if m == nil {
 		t.Fatalf("the README has no crontab line: %v", err)
 	}
-	return "conch lock $JOB " + strings.Replace(m[2], m[1], "* * * * *", 1) + " -- ./report.sh"
+	everyMinute := strings.NewReplacer(m[1], "* * * * *", "--retry-after 2m", "--retry-after 2s")
+	return "conch lock $JOB " + everyMinute.Replace(m[2]) + " -- ./report.sh"
 }
 
 func newCronSite(t *testing.T) *cronSite {
