@@ -127,14 +127,9 @@ func (j *Job) trouble(now time.Time) string {
 
 // describe returns a text such as "failed on web2 at 03:00 UTC (exit code 2)".
 func (f *Failure) describe(now time.Time) string {
-	times, how := "", f.Error
+	times, how := "", f.Reason()
 	if f.Count > 1 {
 		times = fmt.Sprintf(" %d times, last", f.Count)
-	}
-	if code := fmt.Sprintf("exit code %d", f.ExitCode); f.ExitCode > 0 && strings.HasSuffix(how, code) {
-		how = code
-	} else if f.ExitCode > 0 {
-		how = code + ": " + how
 	}
 	end, known := f.End()
 	if !known {
