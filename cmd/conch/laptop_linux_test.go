@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/testkit/child"
@@ -47,11 +48,10 @@ func TestLaptopGetsTheMessageOfTheREADME(t *testing.T) {
 		t.Fatalf("the README lacks the job or its message: %v", err)
 	}
 	m.peer("init --local")
-	// With --once, no period can end during the test.
-	job := regexp.MustCompile(`--schedule .* --zone \S+`).ReplaceAllString(shown[1], "--once today")
-	m.run(2, strings.Replace(job, "--retry-after 2m", "--retry-after 1ms", 1)+` -c 'echo "FATAL: password authentication failed" >&2; exit 2'`)
-	message, _, _ := strings.Cut(strings.ReplaceAll(shown[2], "\n", " "), "). ")
-	m.says(0, "conch alerts -c cat", strings.Split(message, "03:04 CET")...)
+	farOff := fmt.Sprintf("'0 %d ", (time.Now().UTC().Hour()+12)%24) // The period must not end during the test.
+	job := strings.NewReplacer("'0 3 ", farOff, "--retry-after 2m", "--retry-after 1ms").Replace(shown[1])
+	m.run(2, job+` -c 'echo "FATAL: password authentication failed" >&2; exit 2'`)
+	m.says(0, "conch alerts -c cat", strings.Split(strings.ReplaceAll(shown[2], "\n", " "), "03:04 CET")...)
 }
 
 func TestLaptopHandsInTheAssignment(t *testing.T) {

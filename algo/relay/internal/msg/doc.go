@@ -6,7 +6,7 @@
 //   - A stamp names a request. The lowest stamp is served first.
 //   - A term is a period in which a majority of the voters supports one token.
 //   - The token is the right to enter. The peer that has it is the owner.
-//   - A number is a fencing number. Each entry and each memo takes the next one.
+//   - A number is a fencing token. Each entry and each memo takes the next one.
 //   - A ceiling is the highest number that a voter allows a term to use.
 //   - A sharer is a holder that leaves room for others, and stays inside without the token.
 //   - A ticket lets a hold move to another peer, which is then its carrier.
