@@ -43,7 +43,7 @@ func commandsUnder(t *testing.T, page, heading string, want int) []string {
 func TestLaptopGetsTheMessageOfTheREADME(t *testing.T) {
 	m := newLaptop(t)
 	page, err := os.ReadFile("../../README.md")
-	shown := regexp.MustCompile(`(?s)\* +(conch lock [^\n]*) -- .*\n(NEW: .*? COMMAND)`).FindStringSubmatch(string(page))
+	shown := regexp.MustCompile(`(?s)\* +(conch lock [^\n]*) -- .*\nNEW: (.*? COMMAND)`).FindStringSubmatch(string(page))
 	if shown == nil {
 		t.Fatalf("the README lacks the job or its message: %v", err)
 	}
@@ -51,7 +51,8 @@ func TestLaptopGetsTheMessageOfTheREADME(t *testing.T) {
 	farOff := fmt.Sprintf("'0 %d ", (time.Now().UTC().Hour()+12)%24) // The period must not end during the test.
 	job := strings.NewReplacer("'0 3 ", farOff, "--retry-after 2m", "--retry-after 1ms").Replace(shown[1])
 	m.run(2, job+` -c 'echo "FATAL: password authentication failed" >&2; exit 2'`)
-	m.says(0, "conch alerts -c cat", strings.Split(strings.ReplaceAll(shown[2], "\n", " "), "03:04 CET")...)
+	// conch alerts sends the same line, but first waits to see whether the problem lasts.
+	m.says(exit.False, "conch jobs --check", strings.Split(strings.ReplaceAll(shown[2], "\n", " "), "03:04 CET")...)
 }
 
 func TestLaptopHandsInTheAssignment(t *testing.T) {
