@@ -13,6 +13,9 @@ import (
 // written finds command lines of conch in a page: in consoles and in the text.
 var written = regexp.MustCompile("(?m)(?:^\\s*(?:\\$ )?|`)(?:conch|go run \\./cmd/conch) ([a-z][^`\n|>&;]*)")
 
+// substitution finds a command of the shell inside such a line. Its flags are not those of conch.
+var substitution = regexp.MustCompile(`\$\(.*\)`)
+
 // Every command that the README and docs write exists, with all its flags.
 func TestDocsCommands(t *testing.T) {
 	t.Parallel()
@@ -33,7 +36,7 @@ func TestDocsCommands(t *testing.T) {
 		}
 		for _, m := range written.FindAllSubmatch(text, -1) {
 			found++
-			if wrong := wrongCommand(strings.Fields(string(m[1]))); wrong != "" {
+			if wrong := wrongCommand(strings.Fields(substitution.ReplaceAllString(string(m[1]), "VALUE"))); wrong != "" {
 				t.Errorf("%s: conch %s: %s", page, m[1], wrong)
 			}
 		}
