@@ -48,13 +48,13 @@ func TestPeersPortDoesNotBlameTheCredential(t *testing.T) {
 	t.Parallel()
 	f := startFounder(t)
 	env := "CONCH_CREDENTIAL=" + f.secret("invite", "--client", "reboots")
-	_, out, _ := runConch(t, "status", "--json", "--addr", f.socket)
-	var s view.Status
-	if err := json.Unmarshal([]byte(out), &s); err != nil {
+	_, out, _ := runConch(t, "voters", "--json", "--addr", f.socket)
+	var v view.Voters
+	if err := json.Unmarshal([]byte(out), &v); err != nil {
 		t.Fatal(err)
 	}
 	for _, line := range []string{"status --can-stop --addr ADDR", "lock x --try --addr ADDR -- true"} {
-		p := child.Start(t, child.Self(strings.Fields(strings.Replace(line, "ADDR", s.Addr, 1))...), env)
+		p := child.Start(t, child.Self(strings.Fields(strings.Replace(line, "ADDR", v.Members[0].Addr, 1))...), env)
 		if p.Exits(exit.NoPeer); !strings.Contains(p.Printed(), "7420") || strings.Contains(p.Printed(), "revoked") {
 			t.Errorf("%s: %s", line, p.Printed())
 		}
