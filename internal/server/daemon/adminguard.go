@@ -70,7 +70,7 @@ func (a *admin) checkHost(r *http.Request) error {
 func (a *admin) check(r *http.Request, do rules.Action) error {
 	who, inForce := service.IdentityOf(r.Context()), a.rules.file.Rules()
 	if a.pinned && who.Anonymous() {
-		return fmt.Errorf("%s needs https and a client certificate: get one with conch invite --client NAME --rights see --pem", r.URL.Path)
+		return fmt.Errorf("%s needs https and a client certificate: get one with conch invite --client NAME --rights %s --pem", r.URL.Path, do)
 	}
 	if !a.secure && r.TLS != nil {
 		return fmt.Errorf("this local cluster has no credentials: open %s with http instead of https", r.URL.Path)
