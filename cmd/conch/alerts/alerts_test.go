@@ -132,11 +132,11 @@ func TestMarkerWithoutHome(t *testing.T) {
 		t.Setenv(name, filepath.Join(dir, value))
 	}
 	m := newMarker("id")
-	if err := m.create(at(0)); err != nil || !m.time().Equal(at(0)) {
-		t.Fatalf("the marker has the time %v: %v", m.time(), err)
+	if err := m.create(outage{sent: at(0)}); err != nil || !m.read().sent.Equal(at(0)) {
+		t.Fatalf("the marker has the time %v: %v", m.read().sent, err)
 	}
 	if runtime.GOOS != "windows" && os.Geteuid() == 0 {
-		if err := os.Chown(m[1], 1, 1); err == nil && !m.time().IsZero() {
+		if err := os.Chown(m[1], 1, 1); err == nil && !m.read().sent.IsZero() {
 			t.Error("another user's file counts")
 		}
 	}

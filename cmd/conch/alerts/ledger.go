@@ -12,12 +12,15 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/internal/text/words"
+	"github.com/conchlock/conch/view"
 )
 
 const (
 	remindAfter = 24 * time.Hour
-	maxLines    = 10  // of a message, because a chat service would refuse a long one every time
-	maxTitle    = 100 // in characters
+	// A chat service refuses a long message every time, which would block all later ones, too.
+	maxMessage = 1700 // in bytes, without the closing lines
+	maxLine    = 800  // in bytes; two lines always fit
+	maxTitle   = 100  // in characters
 
 	restKey  = "other problems" // stands for the problems that do not fit into the note
 	restRoom = 128              // bytes of the note that are kept free for restKey
@@ -40,6 +43,7 @@ type entry struct {
 	Viewer  string `json:"by"`
 	Episode string `json:"episode"`         // a digest
 	Title   string `json:"title,omitempty"` // names a problem of the cluster when it is over
+	Store   string `json:"store,omitempty"` // as in problem
 }
 
 // change is a line of a message.
@@ -49,21 +53,26 @@ type change struct {
 }
 
 // decide returns the message that is due after two surveys, or "", and the note to store once the
-// message is sent. The message has only the changes that both surveys show.
+// message is sent. The message has only the changes that both surveys show. Those that do not fit into
+// the message are left for the next one.
 func decide(note []byte, first, second *survey) (text string, next []byte) {
 	l := readLedger(note)
 	earlier := l.changes(first)
 	changes := slices.DeleteFunc(l.changes(second), func(c change) bool {
 		return !slices.ContainsFunc(earlier, func(e change) bool { return e.key == c.key && (e.word == wordOver) == (c.word == wordOver) })
 	})
-	for _, c := range changes {
+	slices.SortStableFunc(changes, func(a, b change) int { // The oldest reminder is first, so each gets its turn.
+		return cmp.Or(cmp.Compare(a.word, b.word), cmp.Compare(l[a.key].At, l[b.key].At))
+	})
+	text, lines := message(changes)
+	for _, c := range changes[:lines] {
 		if c.word == wordOver {
 			delete(l, c.key)
 		} else {
 			l[c.key] = l.entryFor(c.problem, second)
 		}
 	}
-	return message(changes), l.encode()
+	return text, l.encode()
 }
 
 // readLedger treats a note that it cannot use as empty.
@@ -97,7 +106,7 @@ func (l ledger) entryFor(p problem, s *survey) entry {
 	e, known := l[p.key]
 	namedByKey := p.key == restKey || strings.HasPrefix(p.key, jobKey)
 	if !known && !namedByKey {
-		e.Title = title(p.text)
+		e.Title, e.Store = title(p.text), p.store
 	}
 	e.At, e.Viewer, e.Episode = s.at.Unix(), s.viewer, digest(p.episode)
 	return e
@@ -168,6 +177,7 @@ func (e entry) ending(key string, s *survey) string {
 		}
 	}
 	switch {
+	case slices.Contains(s.masked, e.Store), slices.Contains(s.oldKeys, key):
 	case !within(sent, 2*remindAfter, s.at): // Any machine that saw the problem would have sent a reminder.
 		return cmp.Or(e.Title, key) + " (no machine has seen this problem for a day)"
 	case e.Viewer != s.viewer:
@@ -180,46 +190,69 @@ func (e entry) ending(key string, s *survey) string {
 			return key + " is no longer listed"
 		}
 	case s.allVote:
+		name, absent := strings.CutPrefix(key, string(view.ProblemVoterAbsent)+" ")
+		if absent && !slices.ContainsFunc(s.voters, func(v view.Voter) bool { return v.Name == name }) {
+			return name + " is no longer a voter, but may still be down"
+		}
 		return cmp.Or(e.Title, key)
 	}
 	return ""
 }
 
-// message returns a line of printable text for each change.
-func message(changes []change) string {
-	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(a.word, b.word) })
-	var text strings.Builder
-	for _, c := range changes[:min(len(changes), maxLines)] {
-		fmt.Fprintf(&text, "%s: %s\n", c.word, label.Printable(c.text))
+// message returns a line of printable text for each of the first changes that fit, and their number.
+func message(changes []change) (text string, lines int) {
+	for i, c := range changes {
+		line := c.word + ": " + label.Printable(c.text)
+		if len(line) > maxLine {
+			line = strings.ToValidUTF8(line[:maxLine], "") + "..."
+		}
+		if len(text)+len(line) >= maxMessage {
+			return text + fmt.Sprintf("and %d more; see conch status, or the next message\n", len(changes)-i), i
+		}
+		text += line + "\n"
 	}
-	if more := len(changes) - maxLines; more > 0 {
-		fmt.Fprintf(&text, "and %d more; see conch status and conch jobs\n", more)
-	}
-	return text.String()
+	return text, len(changes)
 }
 
-// decideAlone returns what a machine has to say about its own use of the cluster, or "". The cause is
-// nil if the machine can use the cluster, and sent is zero unless it has reported that it cannot. The
-// message includes the problems of seen, which may be nil, because perhaps no machine can record them.
-func decideAlone(who string, cause error, seen *survey, sent, now time.Time) string {
+// outage is what a machine has reported while it cannot use the ledger. It is zero at other times.
+type outage struct {
+	sent time.Time // when the outage itself was last reported
+	// told has a line for each problem that was reported since then, after an empty line. It is "" if
+	// the machine's disk is too full for that, and problems then wait for the daily reminder.
+	told string
+}
+
+// decide returns what a machine has to say by itself, or "", and what to remember once that is sent. The
+// cause is nil if the machine can use the cluster. The message includes the problems of seen, which may
+// be nil, because perhaps no machine can use the ledger.
+func (o outage) decide(who string, cause error, seen *survey, now time.Time) (text string, next outage) {
 	if cause == nil {
-		if sent.IsZero() {
-			return ""
+		if !o.sent.IsZero() {
+			text, _ = message([]change{{wordOver, problem{text: who + " can use the cluster again"}}})
 		}
-		return message([]change{{wordOver, problem{text: who + " can use the cluster again"}}})
+		return text, outage{}
 	}
-	if within(sent, remindAfter, now) {
-		return ""
-	}
+	var changes []change
 	word := wordNew
-	if !sent.IsZero() {
-		word = wordStill
+	if !within(o.sent, remindAfter, now) {
+		if !o.sent.IsZero() {
+			word = wordStill
+		}
+		o = outage{sent: now}
+		changes = []change{{word, problem{text: fmt.Sprintf("%s cannot use the cluster, and may miss other problems until it can: %v", who, cause)}}}
+	} else if o.told == "" {
+		return "", o
 	}
-	changes := []change{{word, problem{text: fmt.Sprintf("%s cannot use the cluster, and reports no other change until it can: %v", who, cause)}}}
 	if seen != nil {
 		for _, p := range seen.problems {
-			changes = append(changes, change{word, p})
+			if !p.retrying && !strings.Contains(o.told, "\n"+p.key+"\n") {
+				changes = append(changes, change{word, p})
+			}
 		}
 	}
-	return message(changes)
+	text, lines := message(changes)
+	for _, c := range changes[:lines] {
+		o.told += c.key + "\n"
+	}
+	return text, o
 }

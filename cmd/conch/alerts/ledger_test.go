@@ -24,6 +24,7 @@ func at(d time.Duration) time.Time { return time.Date(2026, 12, 1, 3, 0, 0, 0, t
 type scene struct {
 	scope
 	status view.Status
+	locks  view.View
 	list   view.Jobs
 	job    view.Job
 }
@@ -40,7 +41,7 @@ func surveyOf(d time.Duration, facts ...fact) *survey {
 	if s.job.State = view.StateOf(&s.job); s.job.Name != "" {
 		s.list.Jobs = append(s.list.Jobs, s.job)
 	}
-	return s.survey(&s.status, &view.View{}, &s.list)
+	return s.survey(&s.status, &s.locks, &s.list)
 }
 
 func runAt(d time.Duration) *view.Run { return &view.Run{At: at(d), By: "web1", Took: time.Second} }
@@ -81,6 +82,13 @@ func failedJobs(n int, pattern string) fact {
 	}
 }
 
+func store(kind view.ProblemKind, text string) fact {
+	return func(s *scene) { s.locks.Warnings = []view.Warning{{Peer: "c", Kind: kind, Text: text}} }
+}
+
+func silentVoter(s *scene)         { s.locks.Silent = []view.Silent{{Peer: "c"}} }
+func replaced(s *scene)            { s.status.Health.Voters[1].Name = "d" }
+func tookAnHour(s *scene)          { s.job.Failure.Took = hour }
 func running(d time.Duration) fact { return func(s *scene) { s.job.Running = runAt(d) } }
 func missed(d time.Duration) fact  { return func(s *scene) { s.job.LastMissed = at(d) } }
 func oldWarning(text string) fact {
@@ -171,6 +179,8 @@ func TestDecideJobs(t *testing.T) {
 		"an incomplete list ends nothing": {reported, sends("NEW: the list may be incomplete.*", hour, unlisted, incomplete)},
 		"another key succeeds": {
 			sends(newFailure, minute, failed(0), exhausted), silent(2*hour, failed(0), succeeded(hour), exhausted),
+			silent(3*hour, failed(3*hour), exhausted), silent(4*hour, failed(3*hour), succeeded(3*hour), exhausted),
+			sends(newFailure, 6*hour, failed(5*hour), exhausted),
 		},
 		"expected": {
 			sends("NEW: report has never started.*", 0, unlisted, expected), silent(minute, unlisted),
@@ -199,8 +209,11 @@ func TestDecideRetries(t *testing.T) {
 			silent(minute, failed(0), attempts(1, 3)), silent(14*minute, failed(0), attempts(3, 3), running(9*minute)),
 			silent(20*minute, failed(0), succeeded(9*minute)),
 		},
-		"nobody tries again":   {sends(newFailure, 15*minute, failed(0), attempts(1, 3))},
-		"a try takes long":     {sends(newFailure, 15*minute, failed(0), attempts(2, 3), running(minute))},
+		"a long run fails": {
+			silent(hour+14*minute, failed(0), tookAnHour, attempts(1, 3)), sends(newFailure, hour+15*minute, failed(0), tookAnHour, attempts(1, 3)),
+		},
+		"nobody tries again":   {sends(newFailure, 15*minute+time.Second, failed(0), attempts(1, 3))},
+		"a try takes long":     {sends(newFailure, 15*minute+time.Second, failed(0), attempts(2, 3), running(minute))},
 		"no attempts left":     {sends(newFailure, minute, failed(0), attempts(3, 3))},
 		"no limit":             {sends(newFailure, minute, failed(0), running(minute))},
 		"another key has none": {sends(newFailure, minute, failed(0), attempts(1, 3), exhausted)},
@@ -241,15 +254,46 @@ func TestDecideCluster(t *testing.T) {
 		},
 		"the looks see different failures": {{surveyOf(0, failed(0)), surveyOf(minute, failed(minute)), newFailure}},
 		"control characters":               {sends(`NEW: a ~b  \[2J`, 0, warning(view.ProblemRules, "a\n~b\r\x1b[2J"))},
-		"more than the note can hold": {
-			sends(`NEW: voter c.*\n(NEW: job.*\n){9}and \d+ more.*`, 0, voterDown, failedJobs(500, "job%d")),
-			silent(hour, voterDown, failedJobs(500, "job%d")),
-			sends("NEW: other problems.*", hour, voterDown, failedJobs(501, "job%d")),
-			sends("NEW: other problems.*disk_low c.*", hour, voterDown, low, failedJobs(501, "job%d")),
-			sends(`(OVER: .*\n){10}and \d+ more.*`, hour), silent(hour),
+		"a spare takes the vote":           {down, sends("OVER: c is no longer a voter, but may still be down", hour, replaced)},
+		"a store gets worse": {
+			sends("NEW: voter c: low", 0, store(view.ProblemDiskLow, "low")), silent(hour, silentVoter),
+			sends("NEW: voter c: full", hour, store(view.ProblemDiskFailing, "full")), sends("OVER: voter c: low\nOVER: voter c: full", hour),
 		},
-		"names that grow in JSON": {sends("(NEW: .*\n)+", 0, failedJobs(9, strings.Repeat("<", 250)+"%d"))},
+		"an upgrade ends nothing": {
+			sends("NEW: no link: 1m", 0, oldWarning("no link: 1m")), sends("NEW: no link: 1h", hour, warning(view.ProblemBrokenLink, "no link: 1h")),
+		},
+		"a long line": {sends(`NEW: €{200,300}\.\.\.`, 0, warning(view.ProblemRules, strings.Repeat("€", 5000)))},
 	})
+}
+
+func TestManyProblems(t *testing.T) {
+	var note []byte
+	drain := func(d time.Duration, facts ...fact) (all string) {
+		s := surveyOf(d, facts...)
+		for range 20 {
+			var text string
+			if text, note = decide(note, s, s); text == "" {
+				return all
+			}
+			if all += text; len(text) > 1800 || len(note) > conch.MaxNote {
+				t.Fatalf("the message has %d bytes, and the note %d", len(text), len(note))
+			}
+		}
+		t.Fatalf("the messages do not end:\n%s", all)
+		return ""
+	}
+	begun, reminded := drain(0, failedJobs(40, "job%d")), drain(day, failedJobs(40, "job%d"))
+	for i := range 40 {
+		if line := fmt.Sprintf(": job%d failed", i); strings.Count(begun, "NEW"+line) != 1 || !strings.Contains(reminded, "STILL"+line) {
+			t.Fatalf("job%d is not reported once, with a reminder:\n%s%s", i, begun, reminded)
+		}
+	}
+	wantText(t, "more than the note holds", drain(day, failedJobs(500, "job%d")), "(?s:.*)NEW: other problems.*")
+	wantText(t, "one more", drain(day, voterDown, failedJobs(500, "job%d")), "NEW: other problems.*voter_absent c.*")
+	if drain(day); note != nil {
+		t.Errorf("all is well, but the note is %s", note)
+	}
+	wantText(t, "names that grow in JSON", drain(day, failedJobs(9, strings.Repeat("<", 190)+"%d")), "(?s:.*)NEW: other problems.*")
 }
 
 func TestUnusableNoteHidesNothing(t *testing.T) {
@@ -266,16 +310,22 @@ func TestDecideAlone(t *testing.T) {
 		cause error
 		seen  *survey
 		sent  time.Time
+		told  string
 		want  string
 	}{
-		"well":           {},
-		"new":            {cause: cause, want: "NEW: me cannot use .*: no peer"},
-		"with problems":  {cause: cause, seen: surveyOf(0, failed(0)), want: "NEW: me .*\n" + newFailure},
-		"reported":       {cause: cause, sent: at(-23 * hour)},
-		"reminder":       {cause: cause, sent: at(-day), want: "STILL: me .*"},
-		"clock set back": {cause: cause, sent: at(9 * day), want: "STILL: me .*"},
-		"over":           {sent: at(-hour), want: "OVER: me can use the cluster again"},
+		"well":            {},
+		"new":             {cause: cause, want: "NEW: me cannot use .*: no peer"},
+		"with problems":   {cause: cause, seen: surveyOf(0, failed(0)), want: "NEW: me .*\n" + newFailure},
+		"reported":        {cause: cause, sent: at(-23 * hour)},
+		"a later problem": {cause: cause, seen: surveyOf(0, failed(0)), sent: at(-hour), told: "\n", want: newFailure},
+		"a full disk":     {cause: cause, seen: surveyOf(0, failed(0)), sent: at(-hour)},
+		"reminder":        {cause: cause, sent: at(-day), want: "STILL: me .*"},
+		"clock set back":  {cause: cause, sent: at(9 * day), want: "STILL: me .*"},
+		"over":            {sent: at(-hour), want: "OVER: me can use the cluster again"},
 	} {
-		wantText(t, name, decideAlone("me", c.cause, c.seen, c.sent, at(0)), c.want)
+		text, next := outage{c.sent, c.told}.decide("me", c.cause, c.seen, at(0))
+		wantText(t, name, text, c.want)
+		text, _ = next.decide("me", c.cause, c.seen, at(minute))
+		wantText(t, name+", again", text, "")
 	}
 }

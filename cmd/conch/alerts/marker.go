@@ -10,8 +10,8 @@ import (
 	"github.com/conchlock/conch/internal/sys/outfile"
 )
 
-// marker is a file whose time says when this machine has last reported that it cannot use the cluster.
-// The file is empty, so that it fits on a full disk. It is at the first of these paths that is writable.
+// marker is the file that stores an outage, at the first of these paths that is writable. The time of
+// the report is that of the file, so that even a full disk keeps it.
 type marker []string
 
 func newMarker(id string) (m marker) {
@@ -23,23 +23,28 @@ func newMarker(id string) (m marker) {
 }
 
 // files returns the times of the files that exist, by path. Another user's file in the temporary
-// directory does not count, because it would hold back a message.
+// directory does not count, because it would hold back a message. Nor does a file that cannot be changed.
 func (m marker) files() map[string]time.Time {
 	found := make(map[string]time.Time)
 	for _, path := range m {
 		ours := acl.Needed || outfile.OwnerOf(path).UID == os.Geteuid() // On Windows, each user has a temporary directory.
-		if info, err := os.Lstat(path); err == nil && ours && info.Mode().IsRegular() {
+		info, err := os.Lstat(path)
+		if err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		if ours && os.Chtimes(path, time.Time{}, info.ModTime()) == nil {
 			found[path] = info.ModTime()
 		}
 	}
 	return found
 }
 
-// time returns the zero time if there is no marker.
-func (m marker) time() (latest time.Time) {
-	for _, t := range m.files() {
-		if t.After(latest) {
-			latest = t
+// read returns the zero outage if there is no marker.
+func (m marker) read() (latest outage) {
+	for path, t := range m.files() {
+		if t.After(latest.sent) {
+			told, _ := os.ReadFile(path) // The time is enough for the daily reminder.
+			latest = outage{t, string(told)}
 		}
 	}
 	return latest
@@ -53,11 +58,12 @@ func (m marker) remove() (err error) {
 }
 
 // create never opens a file that exists, which might be another user's symbolic link.
-func (m marker) create(now time.Time) (failed error) {
+func (m marker) create(o outage) (failed error) {
 	for _, path := range m {
 		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err == nil {
-			return errors.Join(f.Close(), os.Chtimes(path, now, now)) // A file server may have another clock.
+			_, _ = f.WriteString(o.told) // On a full disk, the file stays empty.
+			return errors.Join(f.Close(), os.Chtimes(path, o.sent, o.sent))
 		}
 		failed = errors.Join(failed, err)
 	}

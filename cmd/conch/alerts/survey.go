@@ -22,8 +22,9 @@ const (
 
 // problem is a line of conch status --check or conch jobs --check.
 type problem struct {
-	key  string // stays the same while the problem lasts
-	text string
+	key   string // stays the same while the problem lasts
+	text  string
+	store string // the voter whose store has the problem, if any
 	// episode tells the problems of one job apart, such as a failure and a later hang. Another episode
 	// is reported as new, unless unsteady says that episodes come and go too fast for that.
 	episode  string
@@ -46,6 +47,11 @@ type survey struct {
 	jobs     map[string]*view.Job // by key
 	allVote  bool                 // Otherwise the warnings of an absent voter may be missing.
 	allJobs  bool
+	voters   []view.Voter
+	// masked has the voters whose stores may have further problems: they are silent, or show only the worst.
+	masked []string
+	// oldKeys are the keys that the problems had before an upgrade, when they had only a text.
+	oldKeys []string
 }
 
 // survey finds the problems in the answers of a peer. Their texts have times in the zone of list.At.
@@ -53,6 +59,7 @@ func (sc scope) survey(status *view.Status, locks *view.View, list *view.Jobs) *
 	s := &survey{
 		viewer:  digest(status.Name, sc.access, digest(sc.expect...)),
 		at:      list.At,
+		voters:  status.Health.Voters,
 		jobs:    make(map[string]*view.Job),
 		allVote: !slices.ContainsFunc(status.Health.Voters, func(v view.Voter) bool { return !v.Votes }),
 		allJobs: list.Incomplete == "",
@@ -63,6 +70,16 @@ func (sc scope) survey(status *view.Status, locks *view.View, list *view.Jobs) *
 		} else {
 			s.problems = append(s.problems, problem{key: p.ID(), text: p.Text})
 		}
+		s.oldKeys = append(s.oldKeys, view.Problem{Text: p.Text}.ID(), view.Problem{Subject: p.Subject, Text: p.Text}.ID())
+	}
+	for _, w := range locks.Warnings {
+		s.masked = append(s.masked, w.Peer)
+		if i := indexOf(s.problems, view.Problem{Kind: w.Kind, Subject: w.Peer, Text: w.String()}.ID()); i >= 0 {
+			s.problems[i].store = w.Peer
+		}
+	}
+	for _, silent := range locks.Silent {
+		s.masked = append(s.masked, silent.Peer)
 	}
 	for _, p := range show.MissingJobs(list, sc.expect) {
 		// A job that the credential hides looks missing, while other machines may see it fail.
@@ -100,7 +117,7 @@ func problemOf(j *view.Job, now time.Time) (p problem, found bool) {
 	}
 	p.retrying = !flaky && isRetrying(j, now)
 	// A run that is unknown at this peer may be hung or failed at another.
-	p.unsteady = flaky || j.Unknown != nil
+	p.unsteady = flaky || j.Unknown != nil || isSideFailure(j, now)
 	return p, flaky || j.State.Alarming()
 }
 
@@ -125,7 +142,23 @@ func isRetrying(j *view.Job, now time.Time) bool {
 	}
 	trying := j.Attempts > 0 && j.Running != nil // AttemptsUsed counts this run.
 	maySucceed := trying || j.AttemptsUsed < j.Attempts
-	return maySucceed && within(j.Failure.Since, retryTime, now)
+	return maySucceed && isFresh(j.Failure, now)
+}
+
+// isSideFailure reports whether a job is failed because of a key without attempts, and its latest
+// failure is only a brief one of another key.
+func isSideFailure(j *view.Job, now time.Time) bool {
+	if j.ExhaustedKeys == 0 || j.Failure == nil {
+		return false
+	}
+	brief := !j.Failing || isFresh(j.Failure, now)
+	return brief && j.Failure.Key != j.ExhaustedKey
+}
+
+// isFresh reports whether the first of a row of failures has ended less than retryTime ago. Only its
+// start is known, so the length of the latest run stands in for its own.
+func isFresh(f *view.Failure, now time.Time) bool {
+	return within(f.Since.Add(f.Took), retryTime, now)
 }
 
 // within reports whether t is less than d away from now. A time far in the future comes from a wrong

@@ -15,10 +15,11 @@ import (
 )
 
 const (
-	sendTime = 30 * time.Second // for the command that sends a message
-	turnTime = 45 * time.Second // for the lock, whose holder may be sending
-	noteTime = 10 * time.Second // for writing the note
-	listTime = time.Minute      // for listing the jobs, which may wait for voters that hang
+	sendTime  = 30 * time.Second // for the command that sends a message
+	turnTime  = 10 * sendTime    // for the lock, because the command may hang on each machine ahead
+	faultTime = 45 * time.Second // for further tries after an error
+	noteTime  = 10 * time.Second // for writing the note
+	listTime  = time.Minute      // for listing the jobs, which may wait for voters that hang
 )
 
 var errNotSent = errors.New("the command of -c has failed")
@@ -91,7 +92,7 @@ func (w *watcher) look(ctx context.Context) (*survey, error) {
 
 // isQuiet reports whether there is certainly nothing to send. It takes no lock, and writes nothing.
 func (w *watcher) isQuiet(ctx context.Context, s *survey) bool {
-	if !w.marker.time().IsZero() {
+	if !w.marker.read().sent.IsZero() {
 		return false
 	}
 	note, err := exit.Within(ctx, func(ctx context.Context) ([]byte, error) { return w.client.Note(ctx, w.lock, 0) })
@@ -100,26 +101,22 @@ func (w *watcher) isQuiet(ctx context.Context, s *survey) bool {
 
 // reportShared repeats takeTurn for a while, because a peer may be restarting.
 func (w *watcher) reportShared(ctx context.Context, first *survey) error {
-	turn, cancel := context.WithTimeout(ctx, turnTime)
+	trying, cancel := context.WithTimeout(ctx, faultTime)
 	defer cancel()
-	var cause error
 	for retry := exit.NewRetry(); ; {
-		err := w.takeTurn(ctx, turn, first)
-		if final := errors.Is(err, errNotSent) || errors.Is(err, client.ErrDenied); err == nil || final {
+		err := w.takeTurn(ctx, first)
+		final := err == nil || errors.Is(err, errNotSent) || errors.Is(err, client.ErrDenied)
+		if final || !retry.Wait(trying) {
 			return err
-		}
-		if cause == nil || turn.Err() == nil { // The last try may know only that the time is up.
-			cause = err
-		}
-		if !retry.Wait(turn) {
-			return cause
 		}
 	}
 }
 
-// takeTurn waits for the lock until turn ends. It then makes a second survey, and sends what no other
-// machine has sent. It records a message only after sending it, so that a crash loses none.
-func (w *watcher) takeTurn(ctx, turn context.Context, first *survey) error {
+// takeTurn takes the lock, makes a second survey, and sends what no other machine has sent. It records
+// a message only after sending it, so that a crash loses none.
+func (w *watcher) takeTurn(ctx context.Context, first *survey) error {
+	turn, cancel := context.WithTimeout(ctx, turnTime)
+	defer cancel()
 	hold, err := w.client.Mutex(w.lock).Lock(turn)
 	if err != nil {
 		return err
@@ -135,7 +132,7 @@ func (w *watcher) takeTurn(ctx, turn context.Context, first *survey) error {
 		return err
 	}
 	// A machine that has reported itself must show that it can write again, even without news.
-	recovering := !w.marker.time().IsZero()
+	recovering := !w.marker.read().sent.IsZero()
 	if !recovering && len(readLedger(old).changes(first)) == 0 {
 		return nil
 	}
@@ -164,9 +161,9 @@ func padded(note []byte, size int) []byte {
 	return append(bytes.Repeat([]byte(" "), max(0, size-len(note))), note...)
 }
 
-// reportAlone sends what decideAlone returns, and records that in the marker.
+// reportAlone sends what outage.decide returns, and records that in the marker.
 func (w *watcher) reportAlone(ctx context.Context, cause error, seen *survey) error {
-	text := decideAlone(w.who, exit.Unprefixed(cause), seen, w.marker.time(), time.Now())
+	text, next := w.marker.read().decide(w.who, exit.Unprefixed(cause), seen, time.Now())
 	if text == "" {
 		return nil
 	}
@@ -175,7 +172,7 @@ func (w *watcher) reportAlone(ctx context.Context, cause error, seen *survey) er
 	}
 	err := w.marker.remove()
 	if cause != nil {
-		err = w.marker.create(time.Now())
+		err = w.marker.create(next)
 	}
 	if err != nil {
 		w.warn("the message will be sent again: %v", err)

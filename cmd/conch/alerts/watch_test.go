@@ -137,6 +137,9 @@ func TestBrokenMailerSilencesNobody(t *testing.T) {
 		}
 		s.runJob(holdkind.Plain, errJob, conch.Once("1"))
 		s.once("abc", newFailure+"\n\nSeen by c.")
+		s.mailers["a"] = s.mailers["b"]
+		s.runJob(holdkind.Plain, nil, conch.Once("1"))
+		s.once("abc", success+"\n\nSeen by c.")
 	})
 }
 
@@ -182,15 +185,25 @@ func TestFullDisks(t *testing.T) {
 			env.Open(s.Cluster).SetFull("c", full)
 			time.Sleep(minute)
 		}
+		reports := func(lines ...string) {
+			sent := s.start("a") + s.start("a") // A voter may notice its disk only during the first start.
+			lines = append(lines, "NEW: a cannot use the cluster", "NEW: voter b", "NEW: voter c")
+			for _, line := range lines {
+				if !strings.Contains(sent, line) || strings.Count(sent, "\n") != len(lines) {
+					s.t.Fatalf("got %q, want the lines %q", sent, lines)
+				}
+			}
+			s.round("a", "")
+		}
 		s.runJob(holdkind.Plain, errJob, conch.Once("1"))
 		setFull(true)
-		s.once("a", "NEW: a cannot use the cluster.*\n(NEW: voter .*\n)*"+newFailure)
+		reports("NEW: report failed")
 		setFull(false)
 		s.once("a", newFailure+seen+"\nOVER: a can use .*")
 		// The note exists now, and the next one is no larger.
 		s.runJob(holdkind.Plain, nil, conch.Once("1"))
 		setFull(true)
-		s.once("a", "NEW: a cannot use the cluster.*\n(NEW: voter .*\n)*")
+		reports()
 	})
 }
 
@@ -201,5 +214,8 @@ func TestHeldLockHidesNothing(t *testing.T) {
 		}
 		s.runJob(holdkind.Plain, errJob, conch.Once("1"))
 		s.once("a", `NEW: a cannot use the cluster.*lock "alerts".*\n`+newFailure)
+		s.Stop("b")
+		s.Settle()
+		s.once("a", "NEW: voter b is down.*")
 	})
 }
