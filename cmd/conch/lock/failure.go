@@ -3,6 +3,8 @@ package lock
 import (
 	"bytes"
 	"context"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -74,7 +76,7 @@ const (
 // recordUnstartable records that a job's program is missing or not executable, unless a person has typed
 // the command. It prints nothing, because the error about the program is the one that matters.
 func (o *lockOptions) recordUnstartable(cmd *cobra.Command, name string, words []string, why *command.StartError) {
-	typed := o.once.rerun || show.IsTerminal(cmd.ErrOrStderr())
+	typed := o.once.rerun || show.IsTerminal(cmd.ErrOrStderr()) || show.IsTerminal(os.Stdin)
 	hasRecord := o.once.isJob() && o.peer.Name == "" // With --name, a peer would have to be started.
 	if typed || !hasRecord {
 		return
@@ -82,7 +84,12 @@ func (o *lockOptions) recordUnstartable(cmd *cobra.Command, name string, words [
 	turn := time.Now().Add(headStart)
 	ctx, cancel := context.WithDeadline(cmd.Context(), turn.Add(unstartableTime))
 	defer cancel()
-	o.describe(label.For(words[0]), programOf(words, o.shell))
+	// A line for a shell, given without -c, may have passwords: PGPASSWORD=... or 'mysql -p...'.
+	if i := strings.IndexAny(why.Name, "= \t\n"); i >= 0 {
+		why = &command.StartError{Name: why.Name[:i+1] + "...", Code: why.Code, Err: why.Err}
+		words = []string{why.Name}
+	}
+	o.describe(label.For(why.Name), programOf(words, o.shell))
 	o.wait, o.try = 0, true // Without a peer, dial fails at once.
 	c, err := o.dial(ctx, cmd, o.peer.TTL)
 	if err != nil {

@@ -40,6 +40,19 @@ func TestMissingProgramFailsJob(t *testing.T) {
 	)
 }
 
+func TestMissingProgramRecordsNoPassword(t *testing.T) {
+	t.Parallel()
+	longtest.Skip(t)
+	_, addr := conchtest.Alone(t)
+	for job, program := range map[string]string{"x": "PGPASSWORD=hunter2", "y": "mysql -phunter2"} {
+		conchtest.StartLock(t, addr, job, "--once", "1", "--", program).Exits(127)
+		list := conchtest.Start(t, addr, "jobs", job, "--json")
+		if list.Exits(exit.OK); strings.Contains(list.Printed(), "hunter2") || !strings.Contains(list.Printed(), "...: not found") {
+			t.Error(list.Printed())
+		}
+	}
+}
+
 // A second try would get only what the first has left of the input.
 func TestRetryNeedsEmptyInput(t *testing.T) {
 	t.Parallel()
@@ -50,7 +63,7 @@ func TestRetryNeedsEmptyInput(t *testing.T) {
 		t.Fatal(err)
 	}
 	for job, tries := range map[string]int{"null": 2, "cron": 2, "pipe": 1, "open": 1, "file": 1, "substituted": 1} {
-		cmd := child.Self("lock", job, "--addr", addr, "--schedule", "@yearly", "--attempts", "2", "--retry-after", "1ms", "--", "sh", "-c", "echo try; exit 3")
+		cmd := child.Self("lock", job, "--addr", addr, "--schedule", "@yearly", "--attempts", "2", "--retry-after", "1ms", "--", "sh", "-c", "echo try; exit 3", "/dev/fd/2")
 		var err error
 		switch job {
 		case "null":

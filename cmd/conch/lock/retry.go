@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -57,10 +57,9 @@ func (o *lockOptions) checkInput(words []string) {
 	if !o.retry.stays {
 		return
 	}
-	isSubstituted := func(word string) bool { // as in <(...)
-		return !o.shell && (strings.Contains(word, "/dev/fd/") || strings.Contains(word, "/proc/self/fd/"))
-	}
-	if slices.ContainsFunc(words, isSubstituted) || hasData(os.Stdin) {
+	descriptor := regexp.MustCompile(`/(dev|proc/self)/fd/([3-9]|\d\d)`) // A shell writes that for <(...).
+	substituted := !o.shell && slices.ContainsFunc(words, descriptor.MatchString)
+	if substituted || hasData(os.Stdin) {
 		o.retry.stays = false
 		o.say("the command's input cannot be read twice, so this start makes only one try. To allow more, put any pipe or redirection inside -c, and add <" + os.DevNull)
 	}

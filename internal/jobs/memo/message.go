@@ -48,6 +48,9 @@ func FromMessage(kept *conchv1.Memo) (*Memo, error) {
 	if p := m.kept.GetPause(); p != nil {
 		p.By, p.Reason = shown(p.GetBy(), maxBy), shown(p.GetReason(), maxReason)
 	}
+	if m.succeededSinceFailure() { // A client of an earlier release leaves the output.
+		m.ageFailures()
+	}
 	m.shrink()
 	_, err := m.Encode()
 	return m, err

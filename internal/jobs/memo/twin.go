@@ -18,7 +18,8 @@ func (m *Memo) twinWarnings(s Start) []string {
 	if s.Schedule != nil { // The start may have waited for long.
 		started = m.started(s)
 	}
-	justDone := started.Sub(done.At.Add(done.Took)) < ClockTolerance
+	// A run that began long after this start may be an operator's rerun.
+	justDone := started.After(done.At.Add(-ClockTolerance)) && started.Before(done.At.Add(done.Took+ClockTolerance))
 	a, b := installation(own.By), installation(done.By)
 	differs := !strings.HasPrefix(a, b) && !strings.HasPrefix(b, a) // Labels may be cut at different places.
 	warned := !sameProgram(own.Program, done.Program)

@@ -19,6 +19,7 @@ func TestSecondInstallationIsWarned(t *testing.T) {
 		{shop, "www@web1 (process 8, /srv/shop/console)", time.Second, false},
 		{shop, "www@web2 (process 8, /srv/blog/console)", time.Second, false},
 		{shop, "root@web1 (process 8, ./console)", time.Hour, false},
+		{"root@web1 (process 8, ./console)", shop, -time.Hour, false},
 		{"build-1 from " + shop, "build-2 from " + shop, time.Second, false},
 		{"www@web1 (process 999, " + long, "www@web1 (process 1000, " + long, time.Second, false},
 		{shop, "web1", time.Second, false},
