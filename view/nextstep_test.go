@@ -35,6 +35,8 @@ func TestNextStep(t *testing.T) {
 	}{
 		"command with a path":    {view.Run{By: "me@web1 (process 7, /bin/job)", Program: "job"}, ""},
 		"command with arguments": {view.Run{By: "nightly", Program: "job #12ab"}, ""},
+		"command from PATH":      {view.Run{By: "me@web1 (process 7, job)", Program: "job #12ab"}, ""},
+		"rerun by Python":        {view.Run{By: "me@web1 (process 7, fix.py)", Program: "job #12ab"}, "on web1"},
 		"Python":                 {view.Run{By: "me@web1 (process 7, job.py)", Program: "job.py"}, "on web1"},
 		"Go":                     {view.Run{By: "me@web1 (process 7, job)", Program: "job"}, "on web1"},
 		"conch hold":             {view.Run{By: "me@web1 (process 7, conch hold)", Program: "conch hold"}, "on web1"},

@@ -120,12 +120,13 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	}
 	run, known := o.openRun(cmd.Context(), c)
 	h, err := o.forceUnlock(cmd.Context(), c)
-	if err != nil {
-		return steered(c, err)
-	}
-	if !known || run != nil && !run.StopsOnUnlock() {
+	goesOn := run != nil && !run.StopsOnUnlock() // Even a call that has failed may take effect.
+	if goesOn || !known && err == nil {
 		exit.Warn(cmd, "a forced unlock stops no thread, so a Go or Python job may go on beside the next run. Make sure that the process of %s has ended",
 			cmp.Or(h.Label, "the holder"))
+	}
+	if err != nil {
+		return steered(c, err)
 	}
 	if h.Reservation == nil {
 		exit.Ignored(cmd, "for a lock that is not reserved: the lock is free when its lease has ended", "now")

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/conchlock/conch/internal/sys/statedir"
@@ -28,7 +30,7 @@ func (f *file) checkPlace() error {
 	switch named, err := os.Stat(path); {
 	case err == nil && os.SameFile(open, named):
 		return nil
-	case unlinked(open):
+	case unlinked(open), hidden(open, filepath.Dir(path)):
 		return statedir.ErrDeleted
 	case err == nil:
 		return statedir.ErrReplaced
@@ -41,4 +43,14 @@ func (f *file) checkPlace() error {
 func unlinked(info fs.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	return ok && stat.Nlink == 0
+}
+
+// hidden reports whether a directory has the open file under a hidden name. NFS and FUSE keep a deleted file
+// that way until it is closed.
+func hidden(open fs.FileInfo, dir string) bool {
+	entries, _ := os.ReadDir(dir) // A directory that is gone hides nothing.
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		info, err := e.Info()
+		return err == nil && strings.HasPrefix(e.Name(), ".") && os.SameFile(open, info)
+	})
 }

@@ -28,6 +28,7 @@ func TestProbeComparesThePathWithTheOpenFile(t *testing.T) {
 		"renamed, and a copy is linked": {[]step{duplicate, rename, linkTo("copy")}, statedir.ErrReplaced},
 		"moved to another disk":         {[]step{duplicate, remove}, statedir.ErrDeleted},
 		"moved there and linked":        {[]step{duplicate, remove, linkTo("copy")}, statedir.ErrDeleted},
+		"moved away from NFS":           {[]step{duplicate, func() error { return os.Rename("dir/state.db", "dir/.nfs01") }}, statedir.ErrDeleted},
 		"moved there and back":          {[]step{duplicate, remove, func() error { return os.Rename("copy", "dir") }}, statedir.ErrDeleted},
 	} {
 		t.Run(name, func(t *testing.T) {
