@@ -79,7 +79,7 @@ func TestFailedReleaseOfADetachedLockLetsNobodyIn(t *testing.T) {
 }
 
 // The disks fill before Unlock, and store the removal later, while a rival keeps relay's token in use.
-func TestRefusedUnlockDoesNotRestartTheLease(t *testing.T) {
+func TestRefusedUnlockKeepsTheEndOfTheLease(t *testing.T) {
 	t.Parallel()
 	const length = 2 * time.Minute
 	all, two := []string{"a", "b", "c"}, []string{"b", "c"}

@@ -22,7 +22,7 @@ func TestWaiterAtVoterDoesNotWaitForItsPoll(t *testing.T) {
 	})
 }
 
-func TestLeaseWaitersKeepTheirOrder(t *testing.T) {
+func TestLeaseWaitersAreServedInOrder(t *testing.T) {
 	both(t, func(c cluster, at func(string) *conch.Mutex) {
 		lease := conch.WithLease(time.Minute)
 		c.want(c.lock(c.Peer("a").Mutex("sets the mark"), lease).Unlock(), nil)

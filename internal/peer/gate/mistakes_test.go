@@ -49,7 +49,7 @@ func TestMistakes(t *testing.T) {
 		{"L6 no voter times the memo before a refused write", ".", "ReservationEndsAfterARefusedWrite", "Gate.ensureTimed", "!claim.Selects(stored)", "!claim.Selects(stored) && false"},
 		{"L6 a released reservation gets a visit", ".", "RefusedCallerCausesNoVisitAfterTheRelease", "Gate.ensureTimed", "!lacking || !o.untimed", "!lacking"},
 		{"L6 a missing reservation is forgotten at once", ".", "RareTriesEndAnUntimedReservation", "Gate.ensureTimed", "lacking && !o.untimed", "false"},
-		{"L6 an undone removal restarts the timer", ".", "RefusedUnlockDoesNotRestartTheLease", rules + "/Timers.Saw", "t.removed.add(old)", ""},
+		{"L6 an undone removal restarts the timer", ".", "RefusedUnlockKeepsTheEndOfTheLease", rules + "/Timers.Saw", "t.removed.add(old)", ""},
 		{"L7 a step removes with one write", ".", "FinalRemovalInAStepClosesFirst", rules + "/Change.RemovesAtOnce", " && by.Visits()", ""},
 		{"L7 a final removal takes out any reservation", ".", "FinalRemovalFreesNoOtherOwnersLock", "../node/Hold.takeOut", "c.Selects(m.Reservation)", "true"},
 		{"L10 a reservation begins without the mark", ".", "NoReservationWithoutTheMark", "../node/Hold.mayReserve", "c.Action == reservation.Begin", "false"},

@@ -54,7 +54,7 @@ func TestBeginKeepsTheNoteOfItsOwnVisit(t *testing.T) {
 }
 
 // Only a and b store the note. Then b and c are a majority in which nobody knows of it.
-func TestBeginKeepsANoteThatOnlyAnAbsentVoterHas(t *testing.T) {
+func TestBeginKeepsANoteOfAnAbsentVoter(t *testing.T) {
 	run(t, func(c cluster) {
 		lease := conch.WithLease(time.Hour)
 		c.lock(c.Peer("a").Mutex("sets the mark"), lease)
