@@ -145,7 +145,7 @@ linters:
           files: ["!${base-path}/cmd/**"]
           deny: [pkg: github.com/conchlock/conch/cmd/]
         # Every program can do what the command does with locks. The exceptions serve programs, read
-        # files or study runs.
+        # files, study runs, or do for a command what a program does itself (cmdjob).
         command-uses-the-public-api:
           list-mode: lax
           files: ["!$test", "${base-path}/cmd/**", "!${base-path}/cmd/conch/conchtest/**"]
@@ -157,6 +157,7 @@ linters:
           allow:
             - github.com/conchlock/conch/algo/roster
             - github.com/conchlock/conch/internal/access/
+            - github.com/conchlock/conch/internal/cmdjob
             - github.com/conchlock/conch/internal/hold/nesting
             - github.com/conchlock/conch/internal/jobs/period
             - github.com/conchlock/conch/internal/jobs/reservation

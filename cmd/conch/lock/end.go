@@ -10,8 +10,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/cmdjob"
 	"github.com/conchlock/conch/internal/hold/nesting"
-	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/command"
 	"github.com/conchlock/conch/view"
@@ -43,7 +43,7 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 		text = fmt.Errorf("lock %q: %w; %w", name, conch.ErrNotAcquired, nesting.ErrItself)
 	case errors.Is(err, conch.ErrTaken) && o.codeNotAcquired == exit.OK:
 		return exit.With(exit.OK, nil) // The user expects that another one has it.
-	case errors.Is(err, memo.ErrNoRetry) && o.codeNotAcquired == exit.OK:
+	case errors.Is(err, cmdjob.ErrNoRetry) && o.codeNotAcquired == exit.OK:
 		return exit.With(exit.OK, nil) // The start whose run has failed reports that.
 	case errors.Is(err, conch.ErrNotAcquired):
 		way, busy := o.inTheWay(ctx, name)
@@ -72,7 +72,7 @@ func (o *lockOptions) notAcquired(ctx context.Context, name string, err error) e
 // interrupted ends a command that a signal has stopped while it waited. The message names the holder,
 // because it may be the only line in the log of a pipeline that has timed out.
 func (o *lockOptions) interrupted(ctx context.Context, name string, err error) error {
-	if _, ok := errors.AsType[*memo.TooEarly](err); ok {
+	if _, ok := errors.AsType[*cmdjob.TooEarly](err); ok {
 		return exit.Interrupted(ctx, fmt.Errorf("interrupted in the pause before the next try of %q", name))
 	}
 	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), wayTime*3/4) // Leave time to exit.

@@ -12,11 +12,10 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/cmdjob"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/command"
-	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/sys/label"
 )
 
@@ -50,18 +49,18 @@ func recordFailure(ctx context.Context, hold *conch.Hold, r command.Result) erro
 	if len(output) == command.MaxOutput { // A secret whose beginning is cut off would not be recognized.
 		output = output[bytes.IndexAny(output[:len(output)/2], " \n")+1:]
 	}
-	how, lines := howEnded(r), memo.LastLines(output)
+	how, lines := howEnded(r), cmdjob.NewOutput(output)
 	if lines == "" {
 		return hold.Fail(ctx, failure{how, exitCode(r)})
 	}
 	if !r.TimedOut && r.Signal == 0 {
 		how = ""
 	}
-	if err := hold.Fail(ctx, failure{memo.Quote(how, lines), exitCode(r)}); err != nil {
+	if err := hold.Fail(ctx, failure{lines.Quote(how), exitCode(r)}); err != nil {
 		return err
 	}
 	// The lines get a write of their own, so that a full store refuses only them. The reason quotes their end.
-	_ = env.Open(new(conch.Mutex)).KeepOutput(ctx, hold, lines)
+	_ = lines.Keep(ctx, hold)
 	return nil
 }
 
@@ -103,5 +102,5 @@ func (o *lockOptions) recordUnstartable(cmd *cobra.Command, name string, words [
 	if o.reserve.owner != "" {
 		m = m.With(conch.WithOwner(o.reserve.owner))
 	}
-	env.Open(m).FailStart(ctx, m, why.Code, howEnded(command.Result{Err: why}))
+	cmdjob.FailStart(ctx, m, why.Code, howEnded(command.Result{Err: why}))
 }

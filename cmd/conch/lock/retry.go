@@ -13,16 +13,15 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
-	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/cmdjob"
 	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/command"
-	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // retryFlags say that a failed job is tried again after a pause.
 type retryFlags struct {
-	memo.Retry
+	cmdjob.Retry
 	stays bool // The start competes again after its own run has failed.
 }
 
@@ -45,7 +44,7 @@ func (o *lockOptions) checkRetry(cmd *cobra.Command) error {
 	case !f.Changed("attempts") && !f.Changed("wait"):
 		return exit.Usage("--retry-after needs a limit: add --attempts or --wait, as in: --attempts 5")
 	default:
-		o.once.run = append(o.once.run, env.Open(new(conch.Mutex)).Retrying(&r.Retry))
+		o.once.run = append(o.once.run, cmdjob.WithRetry(&r.Retry))
 		r.stays = !o.try
 	}
 	return nil
@@ -84,7 +83,7 @@ func (o *lockOptions) acquireWhenDue(ctx context.Context, from conch.Locks, name
 	}
 	for {
 		hold, err := o.acquire(ctx, from, name)
-		early, ok := errors.AsType[*memo.TooEarly](err)
+		early, ok := errors.AsType[*cmdjob.TooEarly](err)
 		if !ok {
 			return hold, err
 		}

@@ -37,7 +37,7 @@ func TestMistakes(t *testing.T) {
 
 		{"L1 the owner of the token tells the gate nothing", ".", "Pipeline", relay + "/owner.enter", "unlessEmpty(o.memo.value)", "nil"},
 		{"L1 the owner of the token takes an unknown memo for none", ".", "BlankVoterLetsNobodyIn", relay + "/owner.enter", "o.memo.state == unknown", "false"},
-		{"L1 a begin takes an unknown memo for empty", ".", "BeginKeepsANoteThatOnlyAnAbsentVoterHas", rules + "/Claim.SkipsRead", " && !s.Unknown", ""},
+		{"L1 a begin takes an unknown memo for empty", ".", "BeginKeepsANoteOfAnAbsentVoter", rules + "/Claim.SkipsRead", " && !s.Unknown", ""},
 		{"L1 a begin ignores the writes of its visit", ".", "BeginKeepsTheNoteOfItsOwnVisit", "../node/Hold.Peek", " && n.memos.asking[h] == nil", ""},
 		{"L1 a begin stays inside after an undone removal", ".", "BeginWaitsIfARemovalIsUndone", "../node/Hold.overlooked", "h.skipsRead()", "false"},
 		{"L1 ADMIT tells the gate nothing", ".", "ReadersWait", relay + "/Holder.enterAdmitted", "unlessEmpty(*s.memo)", "nil"},

@@ -1,0 +1,46 @@
+// Package cmdjob has the features of jobs that conch lock offers and the public API does not: pauses between
+// tries, a failed command's output, and the record of a missing program. A program needs none of them,
+// because it can loop, and gives the reason for a failure itself.
+package cmdjob
+
+import (
+	"context"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/sys/env"
+)
+
+type (
+	// Retry decides when one start may run after a failure.
+	Retry = memo.Retry
+	// TooEarly is the error for a start that must wait, and ask again.
+	TooEarly = memo.TooEarly
+)
+
+// ErrNoRetry is wrapped by the error for a start that gives up after a failure.
+var ErrNoRetry = memo.ErrNoRetry
+
+// WithRetry makes the Lock of a scheduled job return a *TooEarly or ErrNoRetry if r says so.
+func WithRetry(r *Retry) conch.Option { return env.Open(new(conch.Mutex)).Retrying(r) }
+
+// Output is the end of what a command has printed, as printable lines. It may be empty.
+type Output string
+
+// NewOutput cleans and shortens raw output.
+func NewOutput(raw []byte) Output { return Output(memo.LastLines(raw)) }
+
+// Quote returns the reason of a failure with the end of the output. The argument how says what has ended
+// the command, and is empty if the exit code says it all.
+func (o Output) Quote(how string) string { return memo.Quote(how, string(o)) }
+
+// Keep adds the output to the failure that h.Fail has recorded. A full store may refuse that.
+func (o Output) Keep(ctx context.Context, h *conch.Hold) error {
+	return env.Open(new(conch.Mutex)).KeepOutput(ctx, h, string(o))
+}
+
+// FailStart records that a job's program cannot be started, or gives up silently when ctx ends. The
+// mutex must have the options of the job.
+func FailStart(ctx context.Context, job *conch.Mutex, exitCode int, why string) {
+	env.Open(job).FailStart(ctx, job, exitCode, why)
+}
