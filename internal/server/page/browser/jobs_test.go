@@ -81,7 +81,7 @@ func (o *operated) fits(picture string) {
 func TestHistory(t *testing.T) {
 	t.Parallel()
 	o := withPast(t, 8)
-	o.hold("web2", "lock", "reindex", "deploy@web2 (process 1, reindex)", "--every", "1s")
+	o.hold("web2", "lock", "reindex", "deploy@web2 (process 1, ./reindex)", "--every", "1s")
 	o.says("#states", "1 hung")
 	if err := o.c.Process.Kill(); err != nil {
 		t.Fatal(err)
