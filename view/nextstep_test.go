@@ -60,8 +60,8 @@ func TestNextStep(t *testing.T) {
 					if text := j.Explain(now); strings.Count(text, "conch unlock")+strings.Count(text, wait) > 1 {
 						t.Errorf("%s: several steps: %s", j.State, text)
 					}
-					stop, unlocks := j.StopEverywhere(), c.process == "" && h.holder.Ended == ""
-					if strings.Contains(stop.Command, "unlock") != unlocks || !strings.Contains(stop.To, c.process) {
+					stop, unlocks := j.StopEverywhere(), h.holder.Ended == ""
+					if strings.Contains(stop.Command, "pause x --no-wait && "+unlock) != unlocks || !strings.Contains(stop.To, c.process) {
 						t.Errorf("%s: %+v", j.State, stop)
 					}
 				}

@@ -1077,6 +1077,14 @@ components:
           format: duration-in-seconds
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
+        output:
+          description: "These two are inside the latest failure, so earlier releases remove them together with it.\nthe end of what the run has printed: at most 2048 bytes. A success removes it."
+          type: string
+        earlier:
+          description: "up to 9 failures before it, oldest first, with only run, exit_code and error"
+          type: array
+          items:
+            $ref: "#/components/schemas/Attempt"
     Forgotten:
       type: object
       description: "Forgotten is what a lock knows about the runs that it no longer lists. Programs need not read\nit: Begin does."
@@ -1265,6 +1273,9 @@ components:
           description: "the last time of a gap"
           type: string
           format: date-time
+        output:
+          description: "of the latest failure, if it was kept"
+          type: string
     GetPeersRequest:
       type: object
       properties:
