@@ -55,6 +55,14 @@ func (ts terminals) start(name string) *child.Process {
 	return p
 }
 
+// awaitContact waits until a peer has links to the first incarnations of others. A peer that quits without
+// a link to some voter cannot tell that voter to free its vote, which may then stay taken for the long TTL.
+func awaitContact(p *child.Process, others ...string) {
+	for _, name := range others {
+		p.Await("has contact with incarnation 1 of " + name)
+	}
+}
+
 // enter types the commands to take and release the lock, and returns the token.
 func (ts terminals) enter(p *child.Process) int {
 	ts.t.Helper()
@@ -77,6 +85,8 @@ func TestThreeTerminals(t *testing.T) {
 	a := ts.start("a")
 	a.Await("is not connected to c")
 	b, c := ts.start("b"), ts.start("c")
+	awaitContact(b, "a", "c")
+	awaitContact(c, "a", "b")
 	if first, second := ts.enter(a), ts.enter(c); first != 1 || second <= first {
 		t.Errorf("the tokens are %d and %d", first, second)
 	}
@@ -95,6 +105,7 @@ func TestThreeTerminals(t *testing.T) {
 			}
 		}
 		c = ts.start("c")
+		awaitContact(c, "a", "b")
 		next := ts.enter(c)
 		if next <= last {
 			t.Errorf("token %d follows %d", next, last)
