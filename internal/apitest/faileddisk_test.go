@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/virtual"
@@ -36,6 +37,25 @@ func TestIdleDisksFailAndRecover(t *testing.T) {
 					t.Errorf("fault %q: %s is %s, and says %+v", fault, name, s.Health, stop)
 				}
 			}
+		}
+	})
+}
+
+// The invitation makes each member announce its presence, and then pause.
+func TestFailedDiskIsAnnouncedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := conchtest.NewInvited(t, 3)
+		<-time.After(time.Minute)
+		if _, err := c.Peer("a").InviteClient(t.Context(), "billing", conch.Request{By: "test"}); err != nil {
+			t.Fatal(err)
+		}
+		env.Open(c).SetFull("c", true)
+		if err := c.Peer("a").SetNote(t.Context(), "x", 0, []byte("note"), conch.Request{By: "test", Reason: "a write"}); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(20 * time.Millisecond)
+		if s, err := c.Client("a").Status(t.Context()); err != nil || s.CanStop().Safe {
+			t.Errorf("a counts on c: %+v, %v", s.Health, err)
 		}
 	})
 }

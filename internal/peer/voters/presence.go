@@ -17,15 +17,31 @@ func (c *Cluster) announce() {
 	for {
 		changed := c.Node.PeersChanged()
 		pause := min(time.Duration(c.Node.TTL())/16, time.Second)
-		if c.tell().Blank { // The others may not be ready until they hear that this is over.
+		told := c.tell()
+		if told.Blank { // The others may not be ready until they hear that this is over.
 			pause /= 16
 		}
+		c.pauseAfter(told, pause)
 		select {
-		case <-time.After(pause):
+		case <-changed:
 		case <-c.Node.Done():
+			return
+		}
+	}
+}
+
+// pauseAfter waits between two announcements. A disk that fails ends the pause, because the other
+// members would meanwhile count on this one, and allow each other to stop.
+func (c *Cluster) pauseAfter(told Peer, pause time.Duration) {
+	for over := time.After(pause); ; {
+		changed := c.Node.PeersChanged()
+		if !told.Failing && c.Node.Store().Failing {
+			return
 		}
 		select {
 		case <-changed:
+		case <-over:
+			return
 		case <-c.Node.Done():
 			return
 		}
