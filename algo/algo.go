@@ -278,6 +278,7 @@ type Output struct {
 	Late    bool     // Send: it is not urgent, and may wait for a moment to travel with others
 	Upkeep  bool     // Send: no entry needs it; it keeps a lease or a request alive, or ends one
 	Unknown bool     // Enter: a newer memo than Memo may be confirmed
+	Pending bool     // Enter: Memo is from a Write that may still be refused, which restores the memo before it
 	Verdict Verdict  // Rejected; Lost, of a carried hold
 	Ticket  *Ticket  // Issued, Resumed, Rejected, Voided
 	Token   Token    // Enter, Extend, Lost, Floor; answers to a hold that shares the lock or is carried

@@ -66,7 +66,7 @@ type Sight struct {
 	Marked   bool // The configuration allows reservations.
 	Unknown  bool // A newer memo may be confirmed.
 	Reserved bool // The newest memo has a reservation.
-	Empty    bool // The newest memo has nothing at all.
+	Empty    bool // The newest memo has nothing at all, and no refusal can bring back the one before it.
 }
 
 // PassesAtOnce reports whether the caller enters without a read of the confirmed memo (L1). A memo

@@ -2,6 +2,7 @@ package gate_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/holdkind"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 var finalRemoval = reservation.Change{Action: reservation.Remove, Selector: build, Final: true}
@@ -81,32 +83,32 @@ func TestFailedReleaseOfADetachedLockLetsNobodyIn(t *testing.T) {
 // The disks fill before Unlock, and store the removal later, while a rival keeps relay's token in use.
 func TestRefusedUnlockKeepsTheEndOfTheLease(t *testing.T) {
 	t.Parallel()
-	const length = 2 * time.Minute
-	all, two := []string{"a", "b", "c"}, []string{"b", "c"}
-	for name, tc := range map[string]struct {
-		full         []string
-		rival        string
-		outage, late time.Duration
-	}{
-		"all voters, until after the lease": {all, "b", length + 9*time.Second, 2 * time.Second},
-		"all voters, a little longer":       {all, "b", length + 11*time.Second, 2 * time.Second},
-		"two voters, for most of the lease": {two, "b", length - 20*time.Second, 2 * time.Second},
-		"the rival is at a spare":           {all, "d", length + 9*time.Second, 6 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			run(t, func(c cluster) {
-				holder := c.Client("a")
-				h := c.lock(holder.Mutex("x"), conch.WithLease(length), conch.WithWarnings(func(string) {}))
-				rival := c.rival(c.at(tc.rival))
-				c.setFull(true, tc.full...)
-				began := time.Now()
-				c.want(h.Unlock(), nil)
-				c.want(holder.Close(), nil)
-				c.waits(rival, tc.outage-time.Since(began))
-				c.setFull(false, tc.full...)
-				c.enters(rival, max(length-tc.outage, 0)+tc.late)
-			})
-		})
+	const (
+		length = 2 * time.Minute
+		// retries is a second each for the disk and the expiry, and a quarter each for the timers and the rival.
+		retries = 2500 * time.Millisecond
+	)
+	for _, full := range [][]string{{"a", "b", "c"}, {"b", "c"}} {
+		for _, peer := range []string{"a", "b", "d"} {
+			// The seconds cover each phase of the questions that a rival's peer asks the voters.
+			for _, seconds := range longtest.Pick([]int{100, 129}, []int{100, 118, 128, 129, 130, 131}, []int{60, 100, 116, 118, 120, 128, 129, 130, 131}) {
+				outage := time.Duration(seconds) * time.Second
+				t.Run(fmt.Sprintf("%s full for %s, rival at %s", full, outage, peer), func(t *testing.T) {
+					run(t, func(c cluster) {
+						holder := c.Client("a")
+						h := c.lock(holder.Mutex("x"), conch.WithLease(length), conch.WithWarnings(func(string) {}))
+						rival := c.rival(c.at(peer))
+						c.setFull(true, full...)
+						began := time.Now()
+						c.want(h.Unlock(), nil)
+						c.want(holder.Close(), nil)
+						c.waits(rival, outage-time.Since(began))
+						c.setFull(false, full...)
+						c.enters(rival, max(length-outage, 0)+retries)
+					})
+				})
+			}
+		}
 	}
 }
 

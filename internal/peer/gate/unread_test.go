@@ -11,34 +11,39 @@ import (
 	"github.com/conchlock/conch/internal/sys/env"
 )
 
-// leaveRemovalUnconfirmed leaves relay's token at a, with an empty memo that is on its way to the others.
-func (c cluster) leaveRemovalUnconfirmed(fullDisks ...string) {
-	c.want(c.at("a").Reservation("build").Acquire(c.soon(), 30*time.Second), nil)
-	v := c.visit(reservation.ToVisit)
-	pass(time.Millisecond)
-	c.setFull(true, fullDisks...)
-	env.Open(c.Cluster).Delay(oneWay, oneWay)
-	c.want(v.Reserve(c.within(time.Millisecond), finalRemoval), context.DeadlineExceeded)
-	c.want(v.Release(), nil)
-}
-
+// Only a has the empty memo, so a read would first have to confirm that memo.
 func TestBeginDoesNotReadAnEmptyMemo(t *testing.T) {
 	run(t, func(c cluster) {
-		c.leaveRemovalUnconfirmed()
-		if took := c.roundTrips(func() { c.lock(c.at("a"), conch.WithLease(time.Hour)) }); took != 1 {
-			t.Errorf("the begin took %d round trips", took)
-		}
+		c.want(c.at("a").Reservation("build").Acquire(c.soon(), 30*time.Second), nil)
+		v := c.visit(reservation.ToVisit)
+		c.Cut("a")
+		c.want(v.Reserve(c.within(time.Second), finalRemoval), context.DeadlineExceeded)
+		c.want(v.Release(), nil)
+		pass(3 * ttl)
+		c.setFull(true, "b", "c")
+		c.Heal()
+		pass(3 * ttl)
+		c.want(c.visit(reservation.ToBegin).Release(), nil)
 	})
 }
 
-// A job reads the memo after the gate, and then finds the reservation whose removal was refused.
-func TestBeginWaitsIfARemovalIsUndone(t *testing.T) {
+// The first rival gets relay's hold while the refusal of the removal is on its way.
+func TestBeginKeepsItsPlaceIfARemovalIsUndone(t *testing.T) {
 	both(t, func(c cluster, at func(string) *conch.Mutex) {
-		m := at("a")
-		c.leaveRemovalUnconfirmed("a", "b", "c")
-		rival := c.rival(m, conch.WithLease(time.Hour), conch.Once("k"))
+		a, b, lease := at("a"), at("b"), conch.WithLease(time.Hour)
+		c.want(c.at("a").Reservation("build").Acquire(c.soon(), 30*time.Second), nil)
+		v := c.visit(reservation.ToVisit)
+		first, second := c.rival(a, lease, conch.Once("k")), c.rival(b, lease)
+		c.setFull(true, "a", "b", "c")
+		env.Open(c.Cluster).Delay(oneWay, oneWay)
+		c.want(v.Reserve(c.within(time.Millisecond), finalRemoval), context.DeadlineExceeded)
+		c.want(v.Release(), nil)
+		pass(time.Second)
 		c.setFull(false, "a", "b", "c")
-		c.want(c.enters(rival, time.Minute).Complete(c.soon()), nil)
+		h := c.enters(first, time.Minute)
+		c.want(h.Complete(c.soon()), nil)
+		c.want(h.Unlock(), nil)
+		c.enters(second, ttl)
 	})
 }
 

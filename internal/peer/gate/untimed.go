@@ -15,9 +15,9 @@ import (
 //
 // The voters also lack a reservation that has just been released, and a visit could then make a try of
 // the free lock fail. So the gate writes only if the reservation keeps a caller out after their answer,
-// or after this voter has stored its removal.
+// or after this voter has stored its removal. Only a removal that has waited for a failing disk needs no caller.
 
-// obstacle is a reservation that has kept a caller out.
+// obstacle is a reservation that has kept a caller out, or may do so after a late removal.
 type obstacle struct {
 	lock    string
 	nonce   uint64
@@ -51,22 +51,25 @@ func (g *Gate) checkObstacles(ctx context.Context) {
 	defer checks.Wait()
 	var recent sync.Map
 	for {
+		var o obstacle
 		select {
 		case <-ctx.Done():
 			return
-		case o := <-g.obstacles:
-			key := obstacle{lock: o.lock, untimed: o.untimed}
-			if _, found := recent.LoadOrStore(key, true); found {
-				continue
-			}
-			checks.Go(func() {
-				defer recent.Delete(key)
-				ctx, cancel := context.WithTimeout(ctx, maxCheck)
-				defer cancel()
-				g.ensureTimed(ctx, o)
-				<-ctx.Done()
-			})
+		case o = <-g.obstacles:
+		case late := <-g.node.LateRemovals():
+			o = obstacle{late.Lock, late.Nonce, true}
 		}
+		key := obstacle{lock: o.lock, untimed: o.untimed}
+		if _, found := recent.LoadOrStore(key, true); found {
+			continue
+		}
+		checks.Go(func() {
+			defer recent.Delete(key)
+			ctx, cancel := context.WithTimeout(ctx, maxCheck)
+			defer cancel()
+			g.ensureTimed(ctx, o)
+			<-ctx.Done()
+		})
 	}
 }
 

@@ -19,7 +19,7 @@ func (n *Node) Contact(c Contact) {
 	}
 	n.endExpired()
 	p.incarnation, p.link, p.forgets, p.noTickets = c.Incarnation, c.Link, c.Forgets, c.NoTickets
-	p.legacy, p.presence = c.Legacy, presences{older: c.Older, ungated: c.Ungated}
+	p.legacy, p.dropsTimers, p.presence = c.Legacy, c.DropsTimers, presences{older: c.Older, ungated: c.Ungated}
 	if p.gone {
 		return
 	}

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/peer/node"
@@ -168,21 +167,23 @@ func TestMemoWithoutRoomOnDisk(t *testing.T) {
 	})
 }
 
-// older is a transport to peers of which one runs a version without memos.
+// older is a transport whose contacts are changed to those of older releases.
 type older struct {
 	node.Transport
-	peer algo.PeerName
+	age func(*node.Contact)
 }
 
-func (o older) Start(h node.Handler) error { return o.Transport.Start(olderContact{h, o.peer}) }
+func (o older) Start(h node.Handler) error { return o.Transport.Start(olderContact{h, o.age}) }
+
+func forgetsAtC(c *node.Contact) { c.Forgets = c.Peer == "c" }
 
 type olderContact struct {
 	node.Handler
-	peer algo.PeerName
+	age func(*node.Contact)
 }
 
 func (o olderContact) Contact(c node.Contact) {
-	c.Forgets = c.Peer == o.peer
+	o.age(&c)
 	o.Handler.Contact(c)
 }
 
@@ -191,7 +192,7 @@ func TestMemoOlderVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "relay", 3)
 		defer c.close()
-		c.wrap = func(t node.Transport) node.Transport { return older{t, "c"} }
+		c.wrap = func(t node.Transport) node.Transport { return older{t, forgetsAtC} }
 		c.restart()
 		wait(time.Minute)
 		h := c.acquire("a", "x")

@@ -326,7 +326,7 @@ func TestSharesOlderVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "relay", 3)
 		defer c.close()
-		c.wrap = func(t node.Transport) node.Transport { return older{t, "c"} }
+		c.wrap = func(t node.Transport) node.Transport { return older{t, forgetsAtC} }
 		c.restart()
 		wait(time.Minute)
 		_, err := c.nodes["a"].Acquire(t.Context(), "x", locker.Request{Share: reader})

@@ -80,6 +80,7 @@ type Contact struct {
 	Legacy      bool             // it speaks a version of the link protocol below 5
 	Older       bool             // it speaks a version of the link protocol below 7
 	Ungated     bool             // its version knows no reservations
+	DropsTimers bool             // its version forgets the timer of a reservation once it stores the removal
 	Follows     bool             // it can adopt versions of the configuration
 	Abstains    time.Duration    // for how much longer it grants no votes; 0 if that is not known
 	Link        Link

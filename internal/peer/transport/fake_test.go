@@ -207,8 +207,8 @@ func TestFramesOutOfTurn(t *testing.T) {
 	wantEnd(t, f.dial(helloFrame(other)), codes.FailedPrecondition, "cluster")
 	wantEnd(t, f.dial(helloFrame(&wire.Hello{})), codes.FailedPrecondition, "update the older one")
 	older := f.hello()
-	older.VersionMin, older.Version = 9, 10
-	wantEnd(t, f.dial(helloFrame(older)), codes.FailedPrecondition, "9 to 10")
+	older.VersionMin, older.Version = 99, 100
+	wantEnd(t, f.dial(helloFrame(older)), codes.FailedPrecondition, "99 to 100")
 	myself := f.hello()
 	myself.From = "b"
 	wantEnd(t, f.dial(helloFrame(myself)), codes.FailedPrecondition, "both run under the name b")
@@ -425,7 +425,7 @@ func TestRenewsInVain(t *testing.T) {
 
 // The node learns what an older peer cannot read, so that it is never sent.
 func TestVersions(t *testing.T) {
-	for version, want := range map[uint32]struct{ forgets, noTickets bool }{1: {true, true}, 2: {false, true}, 3: {}, 4: {}, 5: {}} {
+	for version, want := range map[uint32]struct{ forgets, noTickets bool }{1: {true, true}, 2: {false, true}, 3: {}, 4: {}, 5: {}, 8: {}, 9: {}} {
 		hello := new(fake).hello()
 		hello.Version = version
 		f := newFake(t, func(_ *wire.Hello, stream wire.Peers_LinkServer) error {
@@ -440,6 +440,8 @@ func TestVersions(t *testing.T) {
 			t.Errorf("version %d: forgets %t, no tickets %t", version, got.Forgets, got.NoTickets)
 		} else if got.NoDrops != (version < 4) || got.Legacy != (version < 5) {
 			t.Errorf("version %d: no drops %t, legacy %t", version, got.NoDrops, got.Legacy)
+		} else if got.DropsTimers != (version < 9) {
+			t.Errorf("version %d: drops timers %t", version, got.DropsTimers)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 // Version is the version of the protocol; VersionMin is the oldest that is
 // still spoken.
 const (
-	Version    = 8
+	Version    = 9
 	VersionMin = 1
 	// versionMemos is the first version whose peers keep memos.
 	versionMemos = 2
@@ -29,6 +29,9 @@ const (
 	versionPresence = 7
 	// versionReservations is the first version whose peers grant a reserved lock only to its owner.
 	versionReservations = 8
+	// versionTimers is the first version whose voters remember the timers of removed reservations. Its
+	// messages are those of the version before.
+	versionTimers = 9
 )
 
 const (

@@ -175,7 +175,7 @@ func (p *peer) newLinkLocked(session uint64) {
 		Peer: p.name, Incarnation: p.known, Clock: p.clock, KnewMe: p.knewMe, Link: l,
 		Forgets: p.version < versionMemos, NoTickets: p.version < versionTickets, NoDrops: p.version < versionDrops,
 		Legacy: p.version <= versionLegacy, Older: p.version < versionPresence, Follows: p.follows, Abstains: max(0, time.Until(p.abstains)),
-		Ungated: p.version < versionReservations,
+		Ungated: p.version < versionReservations, DropsTimers: p.version < versionTimers,
 	})
 }
 
