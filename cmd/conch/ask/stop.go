@@ -29,6 +29,9 @@ func (o *statusOptions) runCanStop(cmd *cobra.Command, c *client.Client) error {
 	stop, who := judge(s), "any one member"
 	if named {
 		who = s.Name
+	} else if stop.Safe {
+		v, _, _ := lookWithJobs(cmd.Context(), c, "", false) // A client may lack the right to look.
+		stop = unlessStateDeleted(v.Warnings)
 	}
 	if o.json {
 		err = o.encode(cmd.OutOrStdout(), stop)
@@ -53,6 +56,16 @@ func anyCanStop(s view.Status) view.Stop {
 	}
 	return view.Stop{Unknown: true, Reason: fmt.Sprintf("the credential or address can lead to any member, and %s cannot confirm that each of them could stop. "+
 		"Name one peer with --addr unix:PATH, or with its address for clients, which is --addr IP:7420 unless --serve sets another port", s.Name)}
+}
+
+// unlessStateDeleted allows any member to stop, unless a voter would lose its state by that.
+func unlessStateDeleted(warnings []view.Warning) view.Stop {
+	for _, w := range warnings {
+		if w.Kind == view.ProblemStateDeleted {
+			return view.Stop{Unknown: true, Reason: w.String()}
+		}
+	}
+	return view.Stop{Safe: true}
 }
 
 // settledStatus calls status until judge allows a stop or settleTime has passed, and returns the last result.
