@@ -68,7 +68,7 @@ func (l *Lock) NextStepFor(run *Run, now time.Time) Action {
 		return Action{}
 	case run != nil:
 		return h.endRun(run, l.Name, stuck, reason, now)
-	case withPath.MatchString(h.Label):
+	case (&Run{By: h.Label}).StopsOnUnlock():
 		return h.nextStep(l.Name, stuck, reason, now)
 	default:
 		return h.nextStep(l.Name, "If a Go or Python program is stuck, end its process, because a forced unlock stops no thread. If any other holder is stuck", reason, now)

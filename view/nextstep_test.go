@@ -37,6 +37,8 @@ func TestNextStep(t *testing.T) {
 		"command with arguments": {view.Run{By: "nightly", Program: "job #12ab"}, ""},
 		"command from PATH":      {view.Run{By: "me@web1 (process 7, job)", Program: "job #12ab"}, ""},
 		"rerun by Python":        {view.Run{By: "me@web1 (process 7, fix.py)", Program: "job #12ab"}, "on web1"},
+		"command, label cut off": {view.Run{By: "me@web1 (process 7, jo", Program: "job #12ab"}, ""},
+		"rerun, label cut off":   {view.Run{By: "me@web1 (process 7, fix.p", Program: "job #12ab"}, "on web1"},
 		"Python":                 {view.Run{By: "me@web1 (process 7, job.py)", Program: "job.py"}, "on web1"},
 		"Go":                     {view.Run{By: "me@web1 (process 7, job)", Program: "job"}, "on web1"},
 		"conch hold":             {view.Run{By: "me@web1 (process 7, conch hold)", Program: "conch hold"}, "on web1"},
