@@ -95,11 +95,13 @@ func (m *machine) lastResort(unlock string) string {
 	m.t.Helper()
 	said := m.run(0, unlock)
 	if _, look, waits := strings.Cut(said, "look again: "); waits {
-		look = strings.TrimSpace(look) + " | grep -e --now"
+		look, _, _ = strings.Cut(look, "\n")
+		look += " | grep -e --now"
 		m.await(look)
 		said = m.run(0, look)
 	}
 	_, command, _ := strings.Cut(said, "has stopped: ")
+	command, _, _ = strings.Cut(command, "\n")
 	return command
 }
 
@@ -120,7 +122,7 @@ func TestReservationsInALocalCluster(t *testing.T) {
 	m.says(exit.Lost, "conch lock x --owner other -- true", "no reservation")
 	advice := m.lastResort("conch unlock --force x --reason 'it is gone'")
 	m.says(exit.Lost, "conch renew x --for 1h --owner $(cat owner)", "it is gone")
-	m.says(0, advice+"conch lock x --try -- true", "The lock is free.")
+	m.says(0, advice+"; conch lock x --try -- true", "The lock is free.")
 
 	m.run(0, "conch acquire --for 1h --owner o -- -x")
 	_, advice, _ = strings.Cut(m.run(0, "conch jobs pause --no-wait -- -x 2>/dev/null"), "To resume it: ")

@@ -118,11 +118,11 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 	if o.token == 0 {
 		exit.Ignored(cmd, "if it is 0: the current hold is ended, whatever its token", "token")
 	}
-	run, known := o.openRun(cmd.Context(), c)
+	run := o.openRun(cmd.Context(), c)
 	h, err := o.forceUnlock(cmd.Context(), c)
-	goesOn := run != nil && !run.StopsOnUnlock() // Even a call that has failed may take effect.
-	if goesOn || !known && err == nil {
-		exit.Warn(cmd, "a forced unlock stops no thread, so a Go or Python job may go on beside the next run. Make sure that the process of %s has ended",
+	held := err == nil || run != nil // Even a call that has failed may take effect.
+	if held && !cmp.Or(run, &view.Run{By: h.Label}).StopsOnUnlock() {
+		exit.Warn(cmd, "a forced unlock stops no thread. If %s is a Go or Python program, make sure that its process has ended, or it may go on beside the next holder",
 			cmp.Or(h.Label, "the holder"))
 	}
 	if err != nil {
@@ -156,12 +156,10 @@ func (o *steerOptions) runUnlock(cmd *cobra.Command, c *client.Client) error {
 }
 
 // openRun returns the open run of the lock's job, or nil. It waits only briefly, because an unlock may be urgent.
-func (o *steerOptions) openRun(ctx context.Context, c *client.Client) (run *view.Run, known bool) {
+func (o *steerOptions) openRun(ctx context.Context, c *client.Client) *view.Run {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	list := jobsBeside(ctx, c, o.lock)
-	run = show.OpenRun(list.Jobs)
-	return run, run != nil || !list.Stale
+	return show.OpenRun(jobsBeside(ctx, c, o.lock).Jobs)
 }
 
 // forceUnlock makes the call. A reservation cannot change until the lease of a killed step has ended, so a

@@ -45,6 +45,21 @@ func TestSteerJSON(t *testing.T) {
 	})
 }
 
+// Without a job's record, only a path in the label shows that the holder stops its work.
+func TestUnlockWarnsOfAHolderThatIsNoJob(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	for program, warns := range map[string]bool{"worker.py": true, "/bin/worker": false} {
+		holds := conchtest.StartLock(t, addr, "x", "--label", "me@web1 (process 7, "+program+")", "--", "sh", "-c", "echo in; exec sleep 600")
+		holds.Expect("in")
+		code, _, stderr := runConch(t, "unlock", "x", "--force", "--reason", "it hangs", "--addr", addr)
+		if code != exit.OK || strings.Contains(stderr, "stops no thread") != warns {
+			t.Errorf("%s: exit %d: %s", program, code, stderr)
+		}
+		holds.Exits(exit.Lost)
+	}
+}
+
 // An operator sees who holds a lock, asks for it, and ends the hold, from a shell.
 func TestSeeAndSteer(t *testing.T) {
 	t.Parallel()
