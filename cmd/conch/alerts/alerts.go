@@ -22,6 +22,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/access/credential"
 	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/internal/sys/label"
 )
 
@@ -133,8 +134,5 @@ func (o *options) pause(ctx context.Context, cmd *cobra.Command) {
 	if o.lasts > 0 && show.IsTerminal(cmd.ErrOrStderr()) {
 		cmd.PrintErrf("conch: waiting %s to see whether a change lasts; --for 0s skips this wait\n", show.Age(o.lasts))
 	}
-	select {
-	case <-time.After(o.lasts):
-	case <-ctx.Done():
-	}
+	backoff.Sleep(ctx, o.lasts)
 }

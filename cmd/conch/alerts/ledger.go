@@ -78,10 +78,7 @@ func decide(note []byte, first, second *survey) (text string, next []byte) {
 // readLedger treats a note that it cannot use as empty.
 func readLedger(note []byte) ledger {
 	var l ledger
-	if err := json.Unmarshal(note, &l); err != nil || l == nil {
-		return ledger{}
-	}
-	if l.room() < 0 {
+	if err := json.Unmarshal(note, &l); err != nil || l == nil || l.room() < 0 {
 		return ledger{}
 	}
 	return l
@@ -128,8 +125,9 @@ func title(text string) string {
 func (l ledger) changes(s *survey) (changes []change) {
 	problems, remind := l.fit(s), false
 	for _, key := range slices.Sorted(maps.Keys(l)) {
-		if indexOf(problems, key) >= 0 {
-			remind = remind || !within(time.Unix(l[key].At, 0), remindAfter, s.at)
+		if i := indexOf(problems, key); i >= 0 {
+			due := !problems[i].retrying && !within(time.Unix(l[key].At, 0), remindAfter, s.at)
+			remind = remind || due
 		} else if text := l[key].ending(key, s); text != "" {
 			changes = append(changes, change{wordOver, problem{key: key, text: text}})
 		}

@@ -220,6 +220,10 @@ func TestDecideRetries(t *testing.T) {
 		"overdue":              {sends(newFailure, minute, failed(0), attempts(1, 3), due(minute))},
 		"a missed period":      {sends(newFailure, minute, failed(0), attempts(1, 3), missed(-10*minute))},
 		"dated in the future":  {sends(newFailure, 0, failed(day), attempts(1, 3))},
+		"a job that is held back repeats no other problem": {
+			sends(newFailure, minute, failed(0)), sends("NEW: voter c is down.*", 23*hour, failed(0), voterDown),
+			silent(day+5*minute, succeeded(day-minute), failed(day), attempts(1, 3), voterDown),
+		},
 		"an earlier problem is not over": {
 			sends(newFailure, minute, failed(0)), silent(2*hour, succeeded(hour), failed(2*hour), attempts(1, 3)),
 			sends(newFailure, 3*hour, succeeded(hour), failed(2*hour), attempts(1, 3)),
