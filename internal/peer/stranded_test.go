@@ -59,3 +59,21 @@ func TestCompromisedRemovalNamesTheStrandedSpare(t *testing.T) {
 		})
 	}
 }
+
+// A member takes the new CA from the first reply, while it still waits for the others.
+func TestSilentMemberDoesNotDelayTheNewCA(t *testing.T) {
+	t.Parallel()
+	invited(t, quick(), "bcd", func(f *fleet) {
+		f.works("abcd", "abcD")
+		f.stop("d")
+		silent, err := f.Bind("d", f.Addr("d"))
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		defer func() { _ = silent.Close() }()
+		removed, err := f.peers["a"].Remove(f.t.Context(), conch.Removal{Name: "c", Compromised: true}, byOperator)
+		if err != nil || !slices.Equal(removed.Unaware, []string{"d"}) {
+			f.t.Errorf("got %+v and %v, want only d to be unaware", removed, err)
+		}
+	})
+}

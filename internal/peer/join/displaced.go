@@ -152,6 +152,7 @@ func (m *Member) askAll(ctx context.Context, members []algo.Member) []reply {
 			r, ok := m.ask(ctx, other.Addr, hasKey(other.Key))
 			if ok {
 				replies[i] = r
+				m.learnCA(r) // A silent member must not delay this.
 			}
 			if recorded, _ := m.Configuration().Member(other.Name); recorded.Addr == other.Addr {
 				m.places.noteAnswer(other.Name, ok)

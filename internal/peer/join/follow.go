@@ -157,18 +157,23 @@ func (m *Member) dropGuide() {
 	}
 }
 
+// learnCA stores the key of the present CA, if a reply has it and this member does not.
+func (m *Member) learnCA(r reply) {
+	if ca := m.Configuration().CA; r.Authority != nil && r.Authority.fingerprint() == ca && m.ownKeys().CA != ca {
+		m.save(func(k *keys) {
+			k.addAuthority(*r.Authority)
+			k.CA = ca
+		})
+	}
+}
+
 // learn takes what is new in the replies. It reports whether they show that this member was removed.
 func (m *Member) learn(c algo.Configuration, replies []reply) (removed bool) {
 	for _, r := range replies {
 		if r.Configuration != nil {
 			m.cluster.Load().Node.Learn(algo.Configuration(*r.Configuration))
 		}
-		if r.Authority != nil && r.Authority.fingerprint() == m.Configuration().CA {
-			m.save(func(k *keys) {
-				k.addAuthority(*r.Authority)
-				k.CA = r.Authority.fingerprint()
-			})
-		}
+		m.learnCA(r)
 		removed = removed || r.excludes(c)
 	}
 	return removed
