@@ -131,11 +131,10 @@ func TestTimersRememberTheLatestRemovals(t *testing.T) {
 		timers.Saw("x", 2, nil, 0, 0)
 	}
 	const later = algo.Instant(time.Hour)
-	for nonce, want := range map[uint64]Timing{1: Unseen, last - keptRemovals: Removed, last: Removed, last + 1: Unseen} {
-		got := timers.Timing("x", nonce)
+	for nonce, want := range map[uint64]bool{1: false, last - keptRemovals: true, last: true, last + 1: false} {
 		timers.Saw("x", 3, &Reservation{Nonce: nonce, Length: time.Minute}, later, 0)
-		if due, _ := timers.Due(later); got != want || (len(due) == 1) != (want == Removed) {
-			t.Errorf("nonce %d has the timing %d, want %d; due after its write-back: %v", nonce, got, want, due)
+		if due, _ := timers.Due(later); (len(due) == 1) != want {
+			t.Errorf("due after the write-back of nonce %d: %v", nonce, due)
 		}
 	}
 }

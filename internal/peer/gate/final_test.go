@@ -2,6 +2,7 @@ package gate_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"testing"
@@ -110,6 +111,48 @@ func TestRefusedUnlockKeepsTheEndOfTheLease(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Only a can store the removal and save its timers. Nobody waits, so nobody writes the reservation back.
+func TestRefusedUnlockOutlastsRestarts(t *testing.T) {
+	run(t, func(c cluster) {
+		const length = 2 * time.Minute
+		holder := c.Client("a")
+		h := c.lock(holder.Mutex("x"), conch.WithLease(length), conch.WithWarnings(func(string) {}))
+		began := time.Now()
+		pass(5 * time.Second)
+		c.setFull(true, "b", "c")
+		c.want(errors.Join(h.Unlock(), holder.Close()), nil)
+		pass(45 * time.Second)
+		c.Restart("a")
+		c.Cut("a")
+		for _, peer := range []string{"b", "c"} {
+			c.Crash(peer)
+			c.Stop(peer)
+			c.setFull(false, peer)
+			c.Restart(peer)
+		}
+		rival := c.rival(c.at("b"))
+		c.waits(rival, 4*ttl)
+		c.Heal()
+		c.enters(rival, length+2*time.Second-time.Since(began))
+	})
+}
+
+// The recovery of c's disk causes no visit, which would wait behind the reader and keep other readers out.
+func TestLateRemovalFailsNoTry(t *testing.T) {
+	run(t, func(c cluster) {
+		h := c.lock(c.at("a"), conch.WithLease(time.Hour))
+		pass(time.Second)
+		c.setFull(true, "c")
+		c.want(h.Unlock(), nil)
+		c.lock(c.Peer("a").RWMutex("x").RLocker())
+		c.setFull(false, "c")
+		for range 5 {
+			pass(time.Second)
+			c.tries(c.Peer("b").RWMutex("x").RLocker(), nil)
+		}
+	})
 }
 
 // The removal is only on the disk of a, which lets the next caller in.

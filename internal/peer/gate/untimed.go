@@ -14,10 +14,9 @@ import (
 // relay from reading the disks again. So the gate writes such a reservation back (L6).
 //
 // The voters also lack a reservation that has just been released, and a visit could then make a try of
-// the free lock fail. So the gate writes only if the reservation keeps a caller out after their answer,
-// or after this voter has stored its removal. Only a removal that has waited for a failing disk needs no caller.
+// the free lock fail. So the gate writes only if the reservation keeps a caller out after their answer.
 
-// obstacle is a reservation that has kept a caller out, or may do so after a late removal.
+// obstacle is a reservation that has kept a caller out.
 type obstacle struct {
 	lock    string
 	nonce   uint64
@@ -34,12 +33,14 @@ const (
 // report must be called within the hold that has read the reservation, and never blocks. A report that
 // is dropped comes again with the next request for the lock.
 func (g *Gate) report(lock string, nonce uint64) {
+	if g.node.Times(lock, nonce) {
+		return // A question may cost a TLS handshake with each voter.
+	}
 	g.mu.Lock()
 	missing, found := g.missing[lock]
 	g.mu.Unlock()
-	lacked := found && missing == nonce
 	select {
-	case g.obstacles <- obstacle{lock, nonce, lacked || g.node.Timing(lock, nonce) == reservation.Removed}:
+	case g.obstacles <- obstacle{lock, nonce, found && missing == nonce}:
 	default:
 	}
 }
@@ -51,34 +52,28 @@ func (g *Gate) checkObstacles(ctx context.Context) {
 	defer checks.Wait()
 	var recent sync.Map
 	for {
-		var o obstacle
 		select {
 		case <-ctx.Done():
 			return
-		case o = <-g.obstacles:
-		case late := <-g.node.LateRemovals():
-			o = obstacle{late.Lock, late.Nonce, true}
+		case o := <-g.obstacles:
+			key := obstacle{lock: o.lock, untimed: o.untimed}
+			if _, found := recent.LoadOrStore(key, true); found {
+				continue
+			}
+			checks.Go(func() {
+				defer recent.Delete(key)
+				ctx, cancel := context.WithTimeout(ctx, maxCheck)
+				defer cancel()
+				g.ensureTimed(ctx, o)
+				<-ctx.Done()
+			})
 		}
-		key := obstacle{lock: o.lock, untimed: o.untimed}
-		if _, found := recent.LoadOrStore(key, true); found {
-			continue
-		}
-		checks.Go(func() {
-			defer recent.Delete(key)
-			ctx, cancel := context.WithTimeout(ctx, maxCheck)
-			defer cancel()
-			g.ensureTimed(ctx, o)
-			<-ctx.Done()
-		})
 	}
 }
 
 // ensureTimed acts if the voters store another reservation, or none. It writes an untimed obstacle back
 // unchanged, and only remembers any other.
 func (g *Gate) ensureTimed(ctx context.Context, o obstacle) {
-	if !o.untimed && g.node.Timing(o.lock, o.nonce) != reservation.Unseen {
-		return // This voter's own store has the answer. A question may cost a TLS handshake with each voter.
-	}
 	claim := reservation.Claim{Purpose: reservation.ToVisit, Selector: reservation.Selector{Nonce: o.nonce}}
 	stored, err := g.voters.Reservation(ctx, o.lock)
 	if err != nil {
