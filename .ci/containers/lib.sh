@@ -25,7 +25,7 @@ prints() {
 # block MARK prints the code block that follows the comment <!-- MARK --> in the manual.
 block() {
 	local pages=("$root"/docs/*.md)
-	[ ! -e "$root/packaging/README.md" ] || pages+=("$root/packaging/README.md") # Earlier releases lack it.
+	[ ! -e "$root/packaging/README.md" ] || pages+=("$root/packaging/README.md") # Some earlier releases have blocks there.
 	awk -v mark="<!-- $1 -->" '$0 == mark { fences = 2; next }
 		fences && /^```/ { fences--; next }
 		fences == 1 { print; found = 1 }

@@ -1,4 +1,4 @@
-# OLDER MANIFEST: it is kept for clusters that already use it; see packaging/README.md.
+# OLDER MANIFEST: it is kept for clusters that already use it; see docs/without-init.md.
 # For a new cluster, use ../compose instead.
 #
 # Three peers without encryption, and a job that asks them for a lock:

@@ -1,4 +1,4 @@
-# OLDER MANIFEST: it is kept for clusters that already use it; see packaging/README.md.
+# OLDER MANIFEST: it is kept for clusters that already use it; see docs/without-init.md.
 # For a new cluster, use ../kubernetes-invitation instead.
 #
 # The peers with certificates from the secret conch-tls. They also serve programs, at conch:7420.

@@ -1,4 +1,4 @@
-# OLDER MANIFEST: it is kept for clusters that already use it; see packaging/README.md.
+# OLDER MANIFEST: it is kept for clusters that already use it; see docs/without-init.md.
 # For a new cluster, use ../kubernetes-invitation instead.
 #
 # Three peers that find each other by gossip:
