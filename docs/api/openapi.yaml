@@ -1078,10 +1078,10 @@ components:
           pattern: '^-?[0-9]+(\.[0-9]{1,9})?s$'
           examples: ["1.5s"]
         output:
-          description: "These two are inside the latest failure, so earlier releases remove them together with it.\nthe end of what the run has printed: at most 2048 bytes. A success removes it."
+          description: "The end of what the run has printed: at most 2048 bytes. Only the latest failure has it, and a\nsuccess removes it."
           type: string
         earlier:
-          description: "up to 9 failures before it, oldest first, with only run, exit_code and error"
+          description: "Up to 9 failures before this one, oldest first, with only run, exit_code and error. Only the latest\nfailure has them, so a release that does not know this field drops them when it replaces that failure."
           type: array
           items:
             $ref: "#/components/schemas/Attempt"
