@@ -179,7 +179,8 @@ func TestLockSchedule(t *testing.T) {
 			}
 		}
 		// A second late start on one machine is a sign that the crontab has other times.
-		if r := lock("1h", "UTC", "echo ran"); r.Wait() != 0 || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "this start is skipped") {
+		if r := lock("1h", "UTC", "echo ran"); r.Wait() != 0 || r.Out.Len() > 0 || !strings.Contains(r.Err.String(), "this start is skipped") ||
+			!strings.Contains(r.Err.String(), "--rerun --force") {
 			t.Errorf("an extra start: %q, %q", r.Out.String(), r.Err.String())
 		}
 		at.Release("x")

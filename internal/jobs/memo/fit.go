@@ -56,7 +56,7 @@ func (m *Memo) scheduleWarning(s Start) string {
 		return ""
 	}
 	if recorded, ok, _ := m.cron(); ok && !recorded.SameCron(*s.Schedule, s.Started) {
-		return fmt.Sprintf("the schedule has changed from %q to %q: use the same one on all machines, and a separate lock for each schedule", recorded, s.Schedule)
+		return fmt.Sprintf("the schedule has changed from %q to %q: if you have changed it, do so on all machines; if these are two jobs, give each its own name", recorded, s.Schedule)
 	}
 	return ""
 }
@@ -109,7 +109,8 @@ func (m *Memo) skipWarning(s Start) string {
 		return fmt.Sprintf("this start is skipped, because a change of the clocks has put it into the same period as the previous one, %s: give the job its cron expression and time zone (--schedule and --zone)", r.Key)
 	case m.isExtra(s, r):
 		return fmt.Sprintf("this start is skipped, because this machine has already done %s, and no later run is due by the schedule %q. "+
-			"If cron has started the job, give --schedule the same times as cron. If the extra starts are meant to make up for a missed run, use --every instead", runName(r.Key), s.Schedule)
+			"If cron has started the job, give --schedule the same times as cron. If the extra starts are meant to make up for a missed run, use --every instead. "+
+			"To repeat the run by hand, add --rerun --force", runName(r.Key), s.Schedule)
 	}
 	return ""
 }
