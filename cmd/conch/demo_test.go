@@ -97,7 +97,7 @@ func TestDemoSummary(t *testing.T) {
 	if code != exit.OK || strings.Count(out, "\n") > 25 {
 		t.Errorf("exit %d, %s%s", code, out, stderr)
 	}
-	for _, want := range []string{"is killed (-9) inside", "\u00d7 is down", "\na    ", "entries, ", "\nVerdict: sound.", " explain "} {
+	for _, want := range []string{"is killed (-9) inside", "\u00d7 is down", "\na    ", "entries, ", "\nVerdict: sound.", " explain ", " --assignment --author "} {
 		if !strings.Contains(out, want) {
 			t.Errorf("nothing says %q:\n%s", want, out)
 		}

@@ -310,7 +310,7 @@ func (o *demoOptions) summarize(out io.Writer, verdict *check.Report) error {
 	} else if err := verdict.WriteText(out); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "\nTry next:\n  %s explain %s --entry 2\n  %[1]s diagram %[2]s -o run.svg\n  %[1]s report %[2]s -o report.pdf\n", invocation(), o.Dir)
+	fmt.Fprintf(out, "\nTry next:\n  %s explain %s --entry 2\n  %[1]s diagram %[2]s -o run.svg\n  %[1]s report %[2]s %[3]s\n", invocation(), o.Dir, studentFlags)
 	return verdictError(verdict)
 }
 

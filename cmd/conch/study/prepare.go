@@ -14,6 +14,9 @@ import (
 	"github.com/conchlock/conch/internal/lab/cluster"
 )
 
+// studentFlags are the flags of conch report that a student needs.
+const studentFlags = `--assignment --author "Your Name" --repository https://example.org/you/conch -o report.pdf`
+
 // prepare returns conch demo prepare.
 func prepare() *cobra.Command {
 	cmd := &cobra.Command{
@@ -51,7 +54,8 @@ func runPrepare(cmd *cobra.Command, dir string) error {
 	}
 	return exit.Result(cmd, map[string]any{"dir": dir, "peers": names},
 		"Start each peer in a terminal of its own:\n\n%s\nType lock report, unlock report and quit there. Then make a report of the run:\n\n"+
-			"    conch report %s --assignment -o report.pdf\n", &commands, quoted(dir))
+			"    conch report %s %s\n\n"+
+			"The peers can also find each other by flags (--peer) or Serf (--join): see docs/study.md.\n", &commands, quoted(dir), studentFlags)
 }
 
 // quoted puts a path with spaces into the quotes that all shells understand.

@@ -165,7 +165,8 @@ func (a *assignment) overview() {
 		r.atAGlance(a.draft, pictureHeight)
 	}
 	a.add(keyFigures(a.runs, listedMax, ""))
-	a.remark("The messages per entry differ from the figure in section 3 if not all peers want to enter all the time, or if one crashes.")
+	a.remark("The messages per entry leave out upkeep and messages about no single lock, which the demo's totals include. ",
+		"They differ from the figure in section 3 if not all peers want to enter all the time, or if one crashes.")
 }
 
 // listedMax is how many runs a table lists.

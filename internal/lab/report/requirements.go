@@ -33,7 +33,7 @@ func (a *assignment) requirements() {
 		say("Sender and receiver log each such message with its Lamport time. The sender adds the reason."),
 		say(to("contention", "Section 5"), " and ", to("crash", "section 6"), ". The logs are in ", to(a.runs[0].id("logs"), "the appendix"), "."))
 	a.part("requirements", "2. The requirements")
-	a.paragraph("The evidence cites the logs in the appendix: ", mono("a:17"), " is line 17 in the log of peer a.")
+	a.paragraph("The evidence cites the logs in the appendix: ", mono("a:17"), " is line 17 of peer a there, and of the file ", mono("a.ndjson"), ".")
 	a.add(t)
 	a.paragraph("The peers' service is defined in ", mono(schemaFile), ". A ", mono("Frame"), " carries packets, and an ", mono("Answer"),
 		" acknowledges them. Each packet is one message of the algorithm. Shortened:")

@@ -18,7 +18,7 @@ var (
 	whyProbe        = algo.Reason{Text: "a memo may be older than one that it has erased, so it checks that the link is not behind"}
 	whyEcho         = algo.Reason{Text: "answers behind all that it has sent before"}
 	whyFetches      = algo.Reason{Text: "has an empty disk, and asks what locks remember"}
-	whyCatchesUp    = algo.Reason{Text: "has started again, and asks what locks remember"}
+	whyCatchesUp    = algo.Reason{Text: "has just started, and asks what locks remember"}
 	whyFetched      = algo.Reason{Text: "tells what locks remember"}
 	whyStayed       = algo.Reason{Text: "lets it stay for longer"}
 	whyBehind       = algo.Reason{Text: "says that others have asked before, although their stamps are higher"}

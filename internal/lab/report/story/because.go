@@ -29,11 +29,12 @@ func (t *tale) because() string {
 	for _, enter := range inside {
 		why = append(why, fmt.Sprintf("%s was inside when it asked (%s), %s", enter.Peer, mention(enter), t.until(enter)))
 	}
-	first := "then %s entered"
+	first, background := "then %s entered", ""
 	switch {
 	case len(inside) > 0:
 	case len(then) > 0:
-		first = t.roomThen() + ", but %s entered before it"
+		first = "%s got in ahead of it"
+		background = fmt.Sprintf(" When %s asked, %s was not yet inside%s.", t.enter.Peer, then[0].Peer, t.lastDeath())
 	case len(t.beside) > 0:
 		why = append(why, "there was room "+t.company())
 	default:
@@ -58,7 +59,7 @@ func (t *tale) because() string {
 	if t.request.Waited > 0 {
 		text += fmt.Sprintf(" It had waited for %s with the request of another caller of %s.", length(t.request.Waited), t.enter.Peer)
 	}
-	text += t.itTook() + t.wentAhead()
+	text += t.itTook() + t.wentAhead() + background
 	if t.request.Hidden {
 		text += " Any wait for the end of a reservation came before this request."
 	}
@@ -68,17 +69,24 @@ func (t *tale) because() string {
 // nobodyInside says so of the moment of the request, and how the last hold
 // before it ended, if that was by a death.
 func (t *tale) nobodyInside() string {
-	i := t.k - 2 - t.stood
-	if i < 0 {
+	if t.k-2-t.stood < 0 {
 		return "nobody was inside when it asked"
 	}
-	text := "the last holder was no longer inside when it asked"
-	enter := t.entries[i]
-	if how := t.endOf(enter); how == trace.Crash || how == trace.Start {
-		before := max(0, t.request.At.Sub(death(t.ends[enter]).At))
-		text += fmt.Sprintf(" (%s had been killed inside, with fencing token %d, %s before)", t.ends[enter].Peer, enter.Token, length(before))
+	return "the last holder was no longer inside when it asked" + t.lastDeath()
+}
+
+// lastDeath is a remark on the last hold before the request, if that ended by a death.
+func (t *tale) lastDeath() string {
+	i := t.k - 2 - t.stood
+	if i < 0 || t.stood > len(t.between) {
+		return ""
 	}
-	return text
+	enter := t.entries[i]
+	if how := t.endOf(enter); how != trace.Crash && how != trace.Start {
+		return ""
+	}
+	before := max(0, t.request.At.Sub(death(t.ends[enter]).At))
+	return fmt.Sprintf(" (%s had been killed inside, with fencing token %d, %s before)", t.ends[enter].Peer, enter.Token, length(before))
 }
 
 // until says how a hold ended.

@@ -124,7 +124,7 @@ export class Stage {
       ...(writes ? [s("line", { class: r.ok ? "write" : "write refused", x1: from.x, y1: from.y, x2: x, y2: y })] : []),
       s("path", { class: "store", d: `M${x - 26} ${y - 16}v32c0 12 52 12 52 0v-32c0 12-52 12-52 0c0-12 52-12 52 0` }),
       s("text", { x, y: y + 10 }, String(r.token)),
-      s("text", { class: "caption", x, y: y + 42 }, writes && !r.ok ? "refused: older number" : "resource: last number"),
+      s("text", { class: "caption", x, y: y + 42 }, writes && !r.ok ? "refused: older fencing token" : "resource: last fencing token"),
     );
   }
 
@@ -267,13 +267,13 @@ function stateOf(p: Peer, live: boolean): string {
 }
 
 // caption is what stands below a peer. Where messages are drawn, "token" is one of them, so the
-// fencing token is called a number.
+// fencing token needs its full name.
 function caption(p: Peer, live: boolean): string {
   if (p.condition === "dead") {
     return live ? "no answer" : "dead"; // A real peer may only be cut off.
   }
   if (p.phase === "inside") {
-    return p.token ? `${live ? "token" : "number"} ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside"; // A real token is too wide.
+    return p.token ? `${live ? "token" : "fencing token"} ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside"; // A real token is too wide.
   }
   return p.phase === "waiting" ? "waits" : p.clock === undefined ? "" : `clock ${p.clock}`;
 }

@@ -100,7 +100,7 @@ export class Stage {
         const { x, y } = this.centreAt;
         const writes = frame.step.startsWith("f");
         const from = this.places[r.writer];
-        this.centre.replaceChildren(...(writes ? [s("line", { class: r.ok ? "write" : "write refused", x1: from.x, y1: from.y, x2: x, y2: y })] : []), s("path", { class: "store", d: `M${x - 26} ${y - 16}v32c0 12 52 12 52 0v-32c0 12-52 12-52 0c0-12 52-12 52 0` }), s("text", { x, y: y + 10 }, String(r.token)), s("text", { class: "caption", x, y: y + 42 }, writes && !r.ok ? "refused: older number" : "resource: last number"));
+        this.centre.replaceChildren(...(writes ? [s("line", { class: r.ok ? "write" : "write refused", x1: from.x, y1: from.y, x2: x, y2: y })] : []), s("path", { class: "store", d: `M${x - 26} ${y - 16}v32c0 12 52 12 52 0v-32c0 12-52 12-52 0c0-12 52-12 52 0` }), s("text", { x, y: y + 10 }, String(r.token)), s("text", { class: "caption", x, y: y + 42 }, writes && !r.ok ? "refused: older fencing token" : "resource: last fencing token"));
     }
     node(i) {
         const g = s("g", { tabindex: 0, role: "button" });
@@ -231,7 +231,7 @@ function caption(p, live) {
         return live ? "no answer" : "dead";
     }
     if (p.phase === "inside") {
-        return p.token ? `${live ? "token" : "number"} ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside";
+        return p.token ? `${live ? "token" : "fencing token"} ${String(p.token).replace(/^\d{4,}(\d{6})$/, "…$1")}` : "inside";
     }
     return p.phase === "waiting" ? "waits" : p.clock === undefined ? "" : `clock ${p.clock}`;
 }
