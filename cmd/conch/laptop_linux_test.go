@@ -87,6 +87,7 @@ func TestLaptopStudiesByHand(t *testing.T) {
 			types(a, "unlock report", "report: left")
 			c.Await("report: entered")
 			types(c, "unlock report", "report: left")
+			m.run(1, "grep 'WARN.*nobody has said' a.log b.log c.log")
 			for _, p := range peers {
 				fmt.Fprintln(p.In, "quit")
 				p.Exits(0)
@@ -122,6 +123,7 @@ func TestLaptopRunsThreeReplicas(t *testing.T) {
 	m.run(0, lines[1])
 	a := m.start("exec " + lines[2])
 	a.Await("INFO waiting for the other hosts")
+	m.await(lines[5] + " 2>&1 | grep 'waiting to start: 127.0.0.1:7402'")
 	replicas := []*child.Process{a, m.start("exec " + lines[3]), m.start("exec " + lines[4])}
 	m.await(lines[5] + " | grep '" + healthy + "'")
 	for _, p := range replicas {
@@ -132,6 +134,21 @@ func TestLaptopRunsThreeReplicas(t *testing.T) {
 	stop(t, a)
 	m.await(`conch why collector --addr unix:b/conch.sock --json | tr -d ' \n' | grep '"holder":{[^}]*"peer":"[bc]"'`)
 	m.start("exec " + lines[2]).Await("has joined")
+}
+
+func TestLaptopFoundsWithoutWarnings(t *testing.T) {
+	m := newLaptop(t)
+	m.invite("--new-cluster 127.0.0.1:7401 127.0.0.1:7402 127.0.0.1:7403")
+	var peers []*child.Process
+	for i, name := range []string{"a", "b", "c"} {
+		peers = append(peers, m.start(fmt.Sprintf("exec conch peer --invitation-file invitation --log-level warn --name %s --dir %[1]s --advertise 127.0.0.1:%d", name, 7401+i)))
+	}
+	m.await("conch status --addr unix:a/conch.sock | grep '" + healthy + "'")
+	for _, p := range peers {
+		if regexp.MustCompile("still joining|was asked for|was done").MatchString(p.Printed()) {
+			t.Errorf("a correct first start warns:\n%s", p.Printed())
+		}
+	}
 }
 
 func TestLaptopIsToldWhichHostsAreMissing(t *testing.T) {

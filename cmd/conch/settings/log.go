@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/conchlock/conch/internal/peer/join"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -61,7 +60,7 @@ func (h calmHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 func (h calmHandler) WithGroup(string) slog.Handler { return h }
 
 func (calmHandler) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= slog.LevelWarn || join.IsProgress(ctx)
+	return level >= slog.LevelWarn || trace.IsProgress(ctx)
 }
 
 func (h calmHandler) Handle(_ context.Context, r slog.Record) error {

@@ -130,6 +130,9 @@ var ErrPlain = errors.New("it answers without TLS")
 // ErrRefused says that the other end has refused this side's certificate without giving a reason.
 var ErrRefused = errors.New("it refuses")
 
+// ErrVacant says that the other end speaks TLS, but not the protocol of the peers.
+var ErrVacant = errors.New("no peer runs there yet: the machine is still joining the cluster, or another program uses the port")
+
 // Alerts of TLS, which crypto/tls does not name.
 const (
 	alertBadCertificate     = tls.AlertError(42)
@@ -155,7 +158,7 @@ func (s *Source) refused(alert error) error {
 	case alertUnknownAuthority.Error():
 		return fmt.Errorf("it does not trust %.100q, which has issued %s: add that authority there", leaf.Issuer.CommonName, called(leaf))
 	case alertNoProtocol.Error():
-		return errors.New("no peer runs there yet: the machine is still joining the cluster, or another program uses the port")
+		return ErrVacant
 	case alertBadCertificate.Error():
 		return fmt.Errorf("%w %s, and its log says why", ErrRefused, called(leaf))
 	}

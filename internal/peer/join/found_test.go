@@ -71,9 +71,11 @@ func TestFoundingHostsWarnOnlyOfALongWait(t *testing.T) {
 		w.wantWaiting(file, "a", "b")
 		w.start(file, "a", "b", "c")
 		w.awaitVoters("a", "[a b c]")
-		if strings.Contains(w.log.String(), warning) {
+		if log := w.log.String(); strings.Contains(log, warning) || strings.Contains(log, "a change of the cluster") {
 			t.Fatal("a correct first start has warned")
 		}
+		w.start(file, "spare")
+		await(t, "a warning of the spare", func() bool { return strings.Contains(w.log.String(), "spare joins") })
 		_, err := w.tryFor(2*time.Minute, conch.Config{Name: "d", Invitation: foundingFile("d.invalid", "e.invalid")})
 		if log := w.log.String(); err == nil || strings.Count(log, warning) != 1 || !strings.Contains(log, "e.invalid") {
 			t.Errorf("want one warning that names the missing host; the error is %v", err)

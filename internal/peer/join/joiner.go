@@ -51,6 +51,8 @@ func (e *entrant) join(ctx context.Context, invitation invite.Invitation) error 
 		return err
 	}
 	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: retryMax}
+	reasons, stop := e.showWaiting()
+	defer stop()
 	began, wasUsual := time.Now(), false
 	for reason := "no member has answered yet"; ; {
 		err := j.round(ctx)
@@ -60,6 +62,9 @@ func (e *entrant) join(ctx context.Context, invitation invite.Invitation) error 
 		usual := j.isUsualWait(time.Since(began))
 		if news := err.Error() != reason || usual != wasUsual; news && ctx.Err() == nil {
 			reason, wasUsual = err.Error(), usual
+			if invitation.Founds() {
+				reasons <- reason
+			}
 			j.logWait(ctx, reason, usual)
 		}
 		if !pauses.Wait(ctx) {
@@ -155,7 +160,7 @@ func (j *joiner) round(ctx context.Context) error {
 	case len(reasons) > 0 && !found && j.invitation.Reusable() && !j.invitation.Founds():
 		return errors.New(strings.Join(reasons, "; ") + "; if these members are gone, name another with --via")
 	case len(reasons) > 0 && !found && j.invitation.Founds():
-		return errors.New(strings.Join(reasons, "; ") + "; " + cmp.Or(j.outdated(), "a new cluster starts only while all hosts of the founding file try to join at the same time"))
+		return errors.New(strings.Join(reasons, "; ") + "; " + cmp.Or(j.outdated(), "start the missing hosts, and leave this one running: a new cluster forms once all hosts of the founding file run at the same time"))
 	case len(reasons) > 0:
 		return errors.New(strings.Join(reasons, "; "))
 	case j.outdated() != "" && j.former.State != Joined:

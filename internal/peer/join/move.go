@@ -90,17 +90,23 @@ func (h Host) dir() statedir.Dir {
 	return statedir.Dir{}
 }
 
+// showWaiting lets clients see the latest of the reasons why the peer has no socket yet, until stop is called.
+func (h Host) showWaiting() (reasons chan string, stop func()) {
+	reasons = make(chan string)
+	var showing sync.WaitGroup
+	showing.Go(func() { h.dir().ShowWaiting(reasons) })
+	return reasons, func() { close(reasons); showing.Wait() }
+}
+
 // move sets the address at which the peer starts. If that is not the recorded one, it joins again
 // first, and keeps trying for as long as a member could admit it.
 func (e *entrant) move(ctx context.Context) error {
 	if e.keys.Local || !e.keys.listedIn(e.config) && !e.keys.movedIn(e.config) {
 		return nil
 	}
-	m := &mover{entrant: e, began: time.Now(), known: e.config, reasons: make(chan string)}
-	var showing sync.WaitGroup
-	showing.Go(func() { e.dir().ShowWaiting(m.reasons) })
-	defer showing.Wait()
-	defer close(m.reasons)
+	reasons, stop := e.showWaiting()
+	defer stop()
+	m := &mover{entrant: e, began: time.Now(), known: e.config, reasons: reasons}
 	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: askEvery}
 	for {
 		err := m.round(ctx)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/internal/trace"
 )
 
 // slowAdmission is how long a request to join may take before the user hears why.
@@ -26,17 +27,11 @@ func (j *joiner) isUsualWait(waited time.Duration) bool {
 // logWait says why the machine has not joined yet.
 func (j *joiner) logWait(ctx context.Context, reason string, usual bool) {
 	if usual {
-		j.Logger.InfoContext(context.WithValue(ctx, progressKey{}, true), "waiting for the other hosts of the founding file", "reason", reason)
+		j.Logger.InfoContext(trace.Progress(ctx), "waiting for the other hosts of the founding file", "reason", reason)
 		return
 	}
 	j.Logger.Warn("cannot join yet, and keeps trying", "invitation", j.invitation.ID(), "reason", reason)
 }
-
-type progressKey struct{}
-
-// IsProgress reports whether the log record with this context explains a usual wait. Such a record
-// is no warning, but a user at a terminal wants to see it.
-func IsProgress(ctx context.Context) bool { return ctx.Value(progressKey{}) != nil }
 
 // admissionTime returns how long the cluster that has sent the reply may take to admit a machine.
 // Each version takes a TTL, and a few others may come first, such as votes for earlier machines.

@@ -121,6 +121,8 @@ func (t *Transport) connect(ctx context.Context, to place, turn int) (*outbound,
 		return t.reach(ctx, to, turn)
 	case errors.Is(err, certs.ErrPlain):
 		err = fmt.Errorf("%w: give it a certificate, too", err)
+	case errors.Is(err, certs.ErrVacant) && isLoopback(conn.RemoteAddr().String()):
+		err = link.Absent(err)
 	case errors.As(err, new(*certs.OtherError)):
 		err = fmt.Errorf("%w: correct the address in the peers list of %s", err, t.self)
 	}
@@ -154,6 +156,11 @@ func adviseOnRefusal(err error) error {
 		return link.Absent(op.Err)
 	}
 	return fmt.Errorf("%w: it is not running, or listens only on its loopback address", op.Err)
+}
+
+func isLoopback(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	return net.ParseIP(host).IsLoopback()
 }
 
 // encrypt starts TLS on a connection.

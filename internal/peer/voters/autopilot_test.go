@@ -239,7 +239,7 @@ func TestWarnings(t *testing.T) {
 		"a b? c?":         "",
 		"a b- c- d?":      "",
 		"a b c d?; a/c":   "",
-		"a b":             "the cluster has only 2 of its 3 voters: add machines with conch invite",
+		"a b":             "the cluster has only 2 of its 3 voters: unless others are already joining, add machines with conch invite",
 		"a b c d; want=5": "the cluster has only 4 of its 5 voters: add machines with conch invite, or run conch voters count 3",
 		"a b c- d?^":      "there is no spare to take the vote of c: bring it back, or add a machine with conch invite",
 		"a b c- d?":       "a spare takes the vote of c once it has been down for 10m",

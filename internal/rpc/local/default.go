@@ -138,7 +138,7 @@ func errAbsent(addr string) error {
 	text, err := os.ReadFile(AddrFile)
 	user := userPlaces()
 	switch {
-	case dir.State != statedir.New || known && dir.Path == statedir.ServiceDir:
+	case dir.State != statedir.New || known && (dir.Path == statedir.ServiceDir || dir.Waiting() != ""):
 		return advise(dir.Advice())
 	case os.Getenv(AddrEnv) != "":
 		return advise(start)

@@ -13,6 +13,9 @@ import (
 
 // Advice says which state the machine is in, and what makes it a member whose peer runs.
 func (d Dir) Advice() string {
+	if reason := d.Waiting(); reason != "" && (d.State == New || d.State == Joining || d.State == Member) {
+		return "the peer is waiting to start: " + reason
+	}
 	if d.Local && d.State != Member {
 		return "this machine's local cluster has ended, or has lost its state. To start a new one, run " + d.Command("init --local")
 	}
@@ -23,8 +26,8 @@ func (d Dir) Advice() string {
 	case Joining:
 		return "this machine has not finished joining its cluster: run " + d.Command("join INVITATION") + " again or, to give up, " + d.Command("leave")
 	case Member:
-		if reason := d.Waiting(); reason != "" {
-			return "the peer is waiting to start: " + reason
+		if d.Path != ServiceDir && d.Path != "" && !d.isDefault() { // The directory does not say who runs its peer.
+			return "this machine's peer is not running: if a program embeds it, start that program; otherwise start it with " + d.Command("peer")
 		}
 		return "this machine's peer is not running: start it with " + d.Command("peer")
 	case Removed:

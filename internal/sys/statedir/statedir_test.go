@@ -38,6 +38,8 @@ func TestStates(t *testing.T) {
 		{map[string]string{UnfinishedFile: `{"command":"init"}`, KeysFile: joining}, Founding, "conch init --dir"},
 		{map[string]string{UnfinishedFile: `{"command":"join"}`, KeysFile: joining}, Joining, "conch join INVITATION --dir"},
 		{map[string]string{KeysFile: joined, StateFile: ""}, Member, "conch peer --dir"},
+		{map[string]string{KeysFile: joined, StateFile: ""}, Member, "if a program embeds it"},
+		{map[string]string{waitingFile: `{"reason":"b is missing"}`}, New, "waiting to start: b is missing"},
 		{map[string]string{KeysFile: keys("removed", "", ""), StateFile: ""}, Removed, "conch join"},
 		{map[string]string{KeysFile: joined}, Stateless, "conch join"},
 		{map[string]string{KeysFile: `{"local":true,` + joined[1:]}, Stateless, "conch init --local --dir"},

@@ -86,6 +86,8 @@ type Config struct {
 	// Leases says that the algorithm has them: then the TTL must leave room for
 	// round trips.
 	Leases bool
+	// Loopback says that only peers on this machine can reach this one.
+	Loopback bool
 
 	// Probe, if set, is shown each Hello and Welcome from this cluster to this peer, and all of them
 	// are refused. So the others do not take this incarnation for known.

@@ -26,11 +26,11 @@ type Stream interface {
 // accepted. If it repeats, the next attempts get more time.
 var ErrNoAnswer = errors.New("it accepts the connection, but then does not answer: its peer is frozen, or the network drops large packets, so check the MTU")
 
-// absentError is the error of a Carrier.Dial to an address of this machine at which nobody listens.
+// absentError says that a peer on this machine does not run.
 // Peers on one machine are started one after the other, so it is expected until the first contact.
 type absentError struct{ error }
 
-// Absent marks the error of a Carrier.Dial to an address of this machine at which nobody listens.
+// Absent marks the error of a Carrier.Dial to an address of this machine at which no peer listens.
 func Absent(err error) error { return absentError{err} }
 
 // Unwrap returns the error of the system.

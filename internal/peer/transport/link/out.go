@@ -82,7 +82,11 @@ func (p *peer) lacksAddress() bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.updateLocked(fmt.Errorf("nobody has said yet where %s is", p.name))
+	why := fmt.Errorf("nobody has said yet where %s is", p.name)
+	if p.t.cfg.Loopback {
+		why = Absent(why)
+	}
+	p.updateLocked(why)
 	return true
 }
 
