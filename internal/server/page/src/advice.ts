@@ -15,7 +15,9 @@ function step({ to, command }: Step): Node {
     return h("p", {}, `${to}.`);
   }
   const button = h("button", { type: "button", class: "copy", "aria-label": `Copy ${command}` }, confirmations.get(command) ?? "Copy");
-  return h("p", { class: "step" }, h("span", {}, `${to}:`), h("span", { class: "command" }, h("code", {}, command), button));
+  // A browser would break a line at the hyphens of a flag.
+  const words = `${to}:`.split(/(--\S+)/).map((part: string): Node | string => (part.startsWith("--") ? h("span", { class: "flag" }, part) : part));
+  return h("p", { class: "step" }, h("span", {}, ...words), h("span", { class: "command" }, h("code", {}, command), button));
 }
 
 // copy puts the command beside a button on the clipboard. The command is selected, too, because a page

@@ -9,7 +9,8 @@ function step({ to, command }) {
         return h("p", {}, `${to}.`);
     }
     const button = h("button", { type: "button", class: "copy", "aria-label": `Copy ${command}` }, confirmations.get(command) ?? "Copy");
-    return h("p", { class: "step" }, h("span", {}, `${to}:`), h("span", { class: "command" }, h("code", {}, command), button));
+    const words = `${to}:`.split(/(--\S+)/).map((part) => (part.startsWith("--") ? h("span", { class: "flag" }, part) : part));
+    return h("p", { class: "step" }, h("span", {}, ...words), h("span", { class: "command" }, h("code", {}, command), button));
 }
 export async function copy(button) {
     const code = button.previousElementSibling;
