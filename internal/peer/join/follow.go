@@ -159,6 +159,9 @@ func (m *Member) dropGuide() {
 
 // learnCA stores the key of the present CA, if a reply has it and this member does not.
 func (m *Member) learnCA(r reply) {
+	if m.cluster.Load() == nil {
+		return // A machine that moves asks before its peer starts, and must not write its keys then.
+	}
 	if ca := m.Configuration().CA; r.Authority != nil && r.Authority.fingerprint() == ca && m.ownKeys().CA != ca {
 		m.save(func(k *keys) {
 			k.addAuthority(*r.Authority)
