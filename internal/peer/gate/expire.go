@@ -81,7 +81,7 @@ func (r remover) remove(ctx context.Context, x node.Expired) error {
 	c := caller{r.Gate, x.Lock, locker.Request{Try: true, Unlisted: true, Claim: reservation.Claim{Purpose: reservation.ToVisit, Selector: expired}}}
 	acquire := func(ctx context.Context) (*node.Hold, error) { return r.node.Acquire(ctx, x.Lock, c.Request) }
 	h, err := acquire(x.Context)
-	if err != nil && x.Context.Err() == nil {
+	if needed := x.Stored && x.Context.Err() == nil; err != nil && needed {
 		select {
 		case r.behind <- struct{}{}: // A request that waits gets in before the owner's next step.
 			<-place

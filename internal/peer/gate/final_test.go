@@ -139,16 +139,43 @@ func TestRefusedUnlockOutlastsRestarts(t *testing.T) {
 	})
 }
 
-// The recovery of c's disk causes no visit, which would wait behind the reader and keep other readers out.
+// Each voter stores the removal, and restarts before the rival's peer has written the reservation back.
+func TestLateRemovalOutlastsRestarts(t *testing.T) {
+	t.Parallel()
+	for _, gap := range []time.Duration{2 * time.Second, 7 * time.Second} {
+		runAlone(t, func(c cluster) {
+			const length = 2 * time.Minute
+			holder := c.Client("d")
+			h := c.lock(holder.Mutex("x"), conch.WithLease(length), conch.WithWarnings(func(string) {}))
+			began := time.Now()
+			rival := c.rival(c.at("d"))
+			c.setFull(true, "a", "b", "c")
+			c.want(errors.Join(h.Unlock(), holder.Close()), nil)
+			pass(time.Minute - time.Since(began))
+			for _, peer := range []string{"a", "b", "c"} {
+				c.setFull(false, peer)
+				pass(1200 * time.Millisecond)
+				c.Restart(peer)
+				pass(gap)
+			}
+			c.enters(rival, length+2*time.Second-time.Since(began))
+		})
+	}
+}
+
+// A visit by c would wait behind the reader, and keep other readers out. The note keeps the memo from
+// being erased, so the timer at c runs to its end.
 func TestLateRemovalFailsNoTry(t *testing.T) {
 	run(t, func(c cluster) {
-		h := c.lock(c.at("a"), conch.WithLease(time.Hour))
+		h := c.lock(c.at("a"), conch.WithLease(time.Minute))
+		c.want(h.SetNote(c.soon(), []byte("note")), nil)
 		pass(time.Second)
 		c.setFull(true, "c")
 		c.want(h.Unlock(), nil)
 		c.lock(c.Peer("a").RWMutex("x").RLocker())
+		pass(time.Second / 10)
 		c.setFull(false, "c")
-		for range 5 {
+		for range 70 {
 			pass(time.Second)
 			c.tries(c.Peer("b").RWMutex("x").RLocker(), nil)
 		}
