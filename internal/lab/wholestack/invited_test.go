@@ -118,8 +118,8 @@ func (o *operator) finishJoin() {
 func (o *operator) awaitInviters() {
 	err := eventually(func(context.Context) error {
 		for _, name := range o.names {
-			if h := o.cluster.Peer(name).Health(); name != o.empty && !h.Majority {
-				return fmt.Errorf("%s has no majority: %s", name, h)
+			if h := o.cluster.Peer(name).Health(); name != o.empty && !canInvite(h) {
+				return fmt.Errorf("%s has no majority that can store: %s", name, h)
 			}
 		}
 		return nil
@@ -127,6 +127,13 @@ func (o *operator) awaitInviters() {
 	if err != nil {
 		o.failf("a minute after the last repair, %v", err)
 	}
+}
+
+// canInvite reports whether a majority votes and stores. A disk counts as failing for up to a second
+// after its repair.
+func canInvite(h view.Health) bool {
+	storing := slices.DeleteFunc(slices.Clone(h.Voters), func(v view.Voter) bool { return !v.Votes || v.Failing })
+	return h.Majority && len(storing) > len(h.Voters)/2
 }
 
 // awaitRest checks that the automatic changes come to an end, whatever is broken.
