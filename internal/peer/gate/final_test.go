@@ -139,6 +139,31 @@ func TestRefusedUnlockOutlastsRestarts(t *testing.T) {
 	})
 }
 
+// Only a stores the removal, and nobody refuses it. The others crash, so only a knows when the lease ends.
+func TestUnconfirmedUnlockOutlastsRestarts(t *testing.T) {
+	t.Parallel()
+	for _, peer := range []string{"b", "d"} {
+		runAlone(t, func(c cluster) {
+			const length = 2 * time.Minute
+			holder := c.Client("a")
+			h := c.lock(holder.Mutex("x"), conch.WithLease(length), conch.WithWarnings(func(string) {}))
+			began := time.Now()
+			c.Cut("a")
+			c.want(errors.Join(h.Unlock(), holder.Close()), nil)
+			pass(time.Minute - time.Since(began))
+			c.Crash("b")
+			c.Crash("c")
+			for _, voter := range []string{"a", "b", "c"} {
+				c.Restart(voter)
+			}
+			rival := c.rival(c.at(peer))
+			c.waits(rival, 4*ttl)
+			c.Heal()
+			c.enters(rival, length+2*time.Second-time.Since(began))
+		})
+	}
+}
+
 // Each voter stores the removal, and restarts before the rival's peer has written the reservation back.
 func TestLateRemovalOutlastsRestarts(t *testing.T) {
 	t.Parallel()

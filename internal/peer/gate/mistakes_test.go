@@ -50,6 +50,7 @@ func TestMistakes(t *testing.T) {
 		{"L6 a released reservation gets a visit", ".", "RefusedCallerCausesNoVisitAfterTheRelease", "Gate.ensureTimed", "!lacking || !o.untimed", "!lacking"},
 		{"L6 a missing reservation is forgotten at once", ".", "RareTriesEndAnUntimedReservation", "Gate.ensureTimed", "lacking && !o.untimed", "false"},
 		{"L6 an undone removal restarts the timer", ".", "RefusedUnlockOutlastsRestarts", rules + "/Timers.Saw", "t.removed.add(old.Nonce, old.Ends)", ""},
+		{"L6 a restart forgets the removed timers", ".", "UnconfirmedUnlockOutlastsRestarts", rules + "/Timers.Left", "range t.removed.latest", "range t.removed.latest[:0]"},
 		{"L6 a late removal stops the timer", ".", "RefusedUnlockKeepsTheEndOfTheLease", "../node/Node.timeMemo", "m.Number <= n.memos.delayed[m.Lock]", "false"},
 		{"L7 a removal is final beside an older voter", "../node", "FinalRemovalClosesFirstBesideAnOlderVoter", "../node/Hold.Reserve", "h.node.votersKeepTimers()", "true"},
 		{"L7 no close follows a refused final removal", ".", "RefusedUnlockOutlastsRestarts", "../node/Hold.Reserve", "!errors.Is(err, fault.ErrNotesFull)", "true"},
