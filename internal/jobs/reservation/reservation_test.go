@@ -3,6 +3,7 @@ package reservation
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -137,6 +138,43 @@ func TestTimersRememberTheLatestRemovals(t *testing.T) {
 			t.Errorf("due after the write-back of nonce %d: %v", nonce, due)
 		}
 	}
+}
+
+func TestRemovalsOutlastRestartsBesideManyTimers(t *testing.T) {
+	const removed, running = 10, 100 * savedRemovals
+	saved := make(TimeLeft)
+	for nonce := uint64(1); nonce <= running+removed; nonce++ {
+		saved[nonce] = algo.Duration(time.Second)
+	}
+	var timers Timers
+	for i := range running {
+		timers.Saw(strconv.Itoa(i), 1, &Reservation{Nonce: uint64(i + 1), Length: time.Minute}, 0, 0)
+	}
+	timers.Resume(saved, 0)
+	if left := timers.Left(0); len(left) != len(saved) {
+		t.Errorf("%d of %d nonces are saved again", len(left), len(saved))
+	}
+}
+
+func TestTimerThatOutlivesARemovalIsNotCounted(t *testing.T) {
+	var timers Timers
+	counts := func(want int) {
+		t.Helper()
+		if got := timers.Usage("app"); got != (Usage{want, want}) || len(timers.Locks()) != want {
+			t.Fatalf("usage %+v and locks %v, want %d", got, timers.Locks(), want)
+		}
+	}
+	r := &Reservation{Nonce: 1, Length: time.Minute, Client: HashOf("app")}
+	timers.Saw("x", 1, r, 0, 0)
+	timers.Outlive("x")
+	timers.Outlive("x")
+	counts(0)
+	timers.Saw("x", 3, r, 0, 0)
+	timers.Saw("x", 4, r, 0, 0)
+	counts(1)
+	timers.Outlive("x")
+	timers.Saw("x", 6, nil, 0, 0)
+	counts(0)
 }
 
 func TestExpirySaysNothingOfAFormerMember(t *testing.T) {
