@@ -64,7 +64,7 @@ func (r *Retry) Check(m *Memo, s Start) error {
 		run := decodeRun(latest.GetRun())
 		passed := max(0, m.ClusterTime(s.At).Sub(run.At.Add(run.Took)))
 		pause := r.After + min(time.Duration(r.own)*turnStep, maxTurn)
-		r.failure, r.due = token, s.At.Add(max(0, pause-passed))
+		r.failure, r.due = token, s.At.Add(pause-passed)
 	}
 	return r.await(s)
 }
@@ -74,11 +74,14 @@ func (r *Retry) await(s Start) error {
 	wait := max(0, r.due.Sub(s.At))
 	next, early := s.At.Add(wait), &TooEarly{s.Key, wait}
 	pastDeadline := !r.Deadline.IsZero() && !next.Before(r.Deadline)
+	periodEnd := s.Schedule.For(s.Started).End()
+	// A first try may be late, as without a pause: the start may have waited for a dead machine's lease.
+	firstTryDue := wait == 0 && r.own == 0 && r.due.Before(periodEnd)
 	switch {
-	case !next.Before(s.Schedule.For(s.Started).End()):
-		return fmt.Errorf("%w: %s has failed, and its period ends before the next try", ErrNoRetry, runName(s.Key))
-	case wait == 0 && r.own == 0: // Even a start that does not wait at all may make one try.
+	case firstTryDue: // Even a start that does not wait at all may make one try.
 		return nil
+	case !next.Before(periodEnd):
+		return fmt.Errorf("%w: %s has failed, and its period ends before the next try", ErrNoRetry, runName(s.Key))
 	case pastDeadline:
 		return fmt.Errorf("%w: %s, which is later than --wait or --try allows", ErrNoRetry, early.Error())
 	case wait > 0:

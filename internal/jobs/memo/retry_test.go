@@ -52,6 +52,9 @@ func TestRetry(t *testing.T) {
 		{name: "first try after the deadline", code: 1, now: 3 * minute, deadline: minute},
 		{name: "second try after the deadline", code: 1, own: 1, now: 3 * minute, deadline: minute, want: givesUp},
 		{name: "end of the period", code: 1, failed: 3*day - minute, now: 3*day - minute, want: givesUp},
+		{name: "a dead machine's lease outlasts the period", code: -1, failed: 3*day - 3*minute, now: 3*day + 2*minute},
+		{name: "both lease and pause outlast the period", code: -1, failed: 3*day - minute, now: 3*day + 4*minute, want: givesUp},
+		{name: "second try after the period", code: 1, own: 1, failed: 3*day - 3*minute, now: 3*day + 2*minute, want: givesUp},
 	} {
 		l, r := newLock(t), &memo.Retry{After: retryAfter}
 		if c.deadline != 0 {
