@@ -81,6 +81,20 @@ func TestFailedReleaseOfADetachedLockLetsNobodyIn(t *testing.T) {
 	})
 }
 
+// No voter refuses this release, so nothing would undo a removal at a.
+func TestUnconfirmedReleaseOfADetachedLockLetsNobodyIn(t *testing.T) {
+	run(t, func(c cluster) {
+		const owner = reservation.LeasePrefix + "build"
+		c.want(c.at("a").Reservation(owner).Acquire(c.soon(), time.Hour), nil)
+		c.Cut("a")
+		_, err := c.at("a").Reservation(owner).Release(c.within(time.Second))
+		c.want(err, context.DeadlineExceeded)
+		c.tries(c.at("a"), conch.ErrNotAcquired)
+		pass(3 * ttl)
+		c.want(c.at("b").Reservation(owner).Renew(c.soon(), time.Hour), nil)
+	})
+}
+
 // The disks fill before Unlock, and store the removal later, while a rival keeps relay's token in use.
 func TestRefusedUnlockKeepsTheEndOfTheLease(t *testing.T) {
 	t.Parallel()

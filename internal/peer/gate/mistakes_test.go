@@ -27,7 +27,7 @@ func TestMistakes(t *testing.T) {
 		{"L6 downtime does not count", ".", "DowntimeDoesNotCount", rules + "/Timers.Resume", "now.Add(left)", "now.Add(left - 20e9)"},
 		{"L6 a postponed removal ends a later timer", rules, "Timers", rules + "/Timers.Postpone", " && timer.due == algo.Never", ""},
 		{"L7 stop first", owner, "HolderStopsBeforeTheRemoval", owner + "/hold.Release", "earlier := h.Drop(context.Canceled)", "earlier := h.Err(); defer h.Drop(context.Canceled)"},
-		{"L7 stop for good", ".", "FailedReleaseOfADetachedLockLetsNobodyIn", owner + "/Owner.Release", "o.remove(ctx, false)", "o.remove(ctx, true)"},
+		{"L7 stop for good", ".", "UnconfirmedReleaseOfADetachedLockLetsNobodyIn", owner + "/Owner.Release", "o.remove(ctx, false)", "o.remove(ctx, true)"},
 		{"L7 close first", ".", "RemovalWaitsForAConfirmedClose", "../node/Hold.writeReservation", "m.Reservation = written", "if m.Reservation = written; c.Removes(written) { m.Reservation = nil }"},
 		{"L7 close again", ".", "RemovalWaitsForAConfirmedClose", "../node/Hold.Reserve", firstWrite,
 			"m, err := h.Recall(ctx); written := m.Reservation; if written == nil || !written.Closed { written, err = h.writeReservation(ctx, c, true) }"},
