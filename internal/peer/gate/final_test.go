@@ -138,6 +138,9 @@ func TestRefusedUnlockOutlastsRestarts(t *testing.T) {
 		c.setFull(true, "b", "c")
 		c.want(errors.Join(h.Unlock(), holder.Close()), nil)
 		pass(45 * time.Second)
+		if c.Peer("a").Status().Reservations != 1 {
+			t.Error("a has not got the reservation back")
+		}
 		c.Restart("a")
 		c.Cut("a")
 		for _, peer := range []string{"b", "c"} {
