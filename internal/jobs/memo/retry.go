@@ -66,22 +66,24 @@ func (r *Retry) Check(m *Memo, s Start) error {
 		pause := r.After + min(time.Duration(r.own)*turnStep, maxTurn)
 		r.failure, r.due = token, s.At.Add(pause-passed)
 	}
-	return r.await(s)
+	return r.await(s, m.failing(latest))
 }
 
 // await says how long a start has to wait for the end of the pause, or why it does not wait.
-func (r *Retry) await(s Start) error {
+// failing is true if no run has succeeded since the latest failure.
+func (r *Retry) await(s Start, failing bool) error {
 	wait := max(0, r.due.Sub(s.At))
 	next, early := s.At.Add(wait), &TooEarly{s.Key, wait}
 	pastDeadline := !r.Deadline.IsZero() && !next.Before(r.Deadline)
 	periodEnd := s.Schedule.For(s.Started).End()
-	// A first try may be late, as without a pause: the start may have waited for a dead machine's lease.
-	firstTryDue := wait == 0 && r.own == 0 && r.due.Before(periodEnd)
+	firstTryDue := wait == 0 && r.own == 0
+	// The start may have waited for a dead machine's lease. It must not overwrite a newer period's work.
+	mayBeLate := firstTryDue && r.due.Before(periodEnd) && failing
 	switch {
+	case !next.Before(periodEnd) && !mayBeLate:
+		return fmt.Errorf("%w: %s has failed, and its period ends before the next try", ErrNoRetry, runName(s.Key))
 	case firstTryDue: // Even a start that does not wait at all may make one try.
 		return nil
-	case !next.Before(periodEnd):
-		return fmt.Errorf("%w: %s has failed, and its period ends before the next try", ErrNoRetry, runName(s.Key))
 	case pastDeadline:
 		return fmt.Errorf("%w: %s, which is later than --wait or --try allows", ErrNoRetry, early.Error())
 	case wait > 0:

@@ -103,3 +103,15 @@ func TestRetryWithWrongClocks(t *testing.T) {
 		}
 	}
 }
+
+func TestLateTryDoesNotFollowANewerSuccess(t *testing.T) {
+	l, r := newLock(t), &memo.Retry{After: retryAfter}
+	start := l.weekly()
+	start.Attempts = 5
+	l.try(start, friday(), 1)
+	l.wait(r, friday())
+	l.try(start, friday().Add(4*day), 0)
+	if got := l.wait(r, friday().Add(5*day)); got != givesUp {
+		t.Errorf("last week's start runs in %v, after this week's has succeeded", got)
+	}
+}
