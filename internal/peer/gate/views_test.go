@@ -152,3 +152,19 @@ func TestViewsCountUnlistedReservations(t *testing.T) {
 		}
 	})
 }
+
+// The voters store the removal late, so their timers still run when a plain holder takes the lock.
+func TestViewsShowALentVoteAfterALateRemoval(t *testing.T) {
+	run(t, func(c cluster) {
+		holder := c.Client("a")
+		h := c.lock(holder.Mutex("x"), conch.WithLease(10*time.Minute), conch.WithWarnings(func(string) {}))
+		c.setFull(true, "a", "b", "c")
+		c.want(h.Unlock(), nil)
+		c.want(holder.Close(), nil)
+		c.setFull(false, "a", "b", "c")
+		pass(2 * ttl)
+		c.lock(c.at("d"))
+		c.Crash("d")
+		c.shows("a", func(l view.Lock) bool { return l.Lent != nil })
+	})
+}

@@ -93,17 +93,18 @@ func (n *Node) LookAll() (list []LockState, more int, reserved Reserved) {
 	n.mu.Lock()
 	defer n.unlock()
 	n.endExpired()
-	names := n.inUse()
+	names, timed := n.inUse(), n.expiry.timers.Locks()
 	more = max(0, len(names)-maxListed)
 	if n.leaser != nil && more == 0 {
 		lent := slices.DeleteFunc(n.leaser.Lends(), func(name string) bool {
 			_, used := slices.BinarySearch(names, name)
-			return used || reservation.IsLine(name) || n.expiry.timers.Of(name) != nil
+			_, stored := slices.BinarySearch(timed, name)
+			listed := used || stored
+			return listed || reservation.IsLine(name)
 		})
 		slices.Sort(lent)
 		names = append(names, lent...)
 	}
-	timed := n.expiry.timers.Locks()
 	if reserved.Majority = n.majority(); reserved.Majority > 0 {
 		if reserved.Count = len(timed); len(timed) > maxListed {
 			reserved.Cut = timed[maxListed]
