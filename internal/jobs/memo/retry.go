@@ -26,6 +26,7 @@ type Retry struct {
 	own     int        // failed runs of this start
 	failure algo.Token // of the latest failure that the start has seen
 	due     time.Time  // when the pause after that failure ends, by this machine's clock
+	paused  bool       // whether the start has released the lock for a pause
 }
 
 // TooEarly is the error for a start that must release the lock, wait, and ask again.
@@ -77,8 +78,10 @@ func (r *Retry) await(s Start, failing bool) error {
 	pastDeadline := !r.Deadline.IsZero() && !next.Before(r.Deadline)
 	periodEnd := s.Schedule.For(s.Started).End()
 	firstTryDue := wait == 0 && r.own == 0
-	// The start may have waited for a dead machine's lease. It must not overwrite a newer period's work.
-	mayBeLate := firstTryDue && r.due.Before(periodEnd) && failing
+	// Any start may be late because it has waited for a dead machine's lease. But a pause must not
+	// be the reason why an old period runs after a newer one.
+	overtaken := r.paused && !failing
+	mayBeLate := firstTryDue && r.due.Before(periodEnd) && !overtaken
 	switch {
 	case !next.Before(periodEnd) && !mayBeLate:
 		return fmt.Errorf("%w: %s has failed, and its period ends before the next try", ErrNoRetry, runName(s.Key))
@@ -87,6 +90,7 @@ func (r *Retry) await(s Start, failing bool) error {
 	case pastDeadline:
 		return fmt.Errorf("%w: %s, which is later than --wait or --try allows", ErrNoRetry, early.Error())
 	case wait > 0:
+		r.paused = true
 		return early
 	}
 	return nil

@@ -104,14 +104,24 @@ func TestRetryWithWrongClocks(t *testing.T) {
 	}
 }
 
-func TestLateTryDoesNotFollowANewerSuccess(t *testing.T) {
-	l, r := newLock(t), &memo.Retry{After: retryAfter}
-	start := l.weekly()
-	start.Attempts = 5
-	l.try(start, friday(), 1)
-	l.wait(r, friday())
-	l.try(start, friday().Add(4*day), 0)
-	if got := l.wait(r, friday().Add(5*day)); got != givesUp {
-		t.Errorf("last week's start runs in %v, after this week's has succeeded", got)
+// After a dead machine's lease, the waiters of several periods enter in any order.
+func TestLateTry(t *testing.T) {
+	for _, c := range []struct {
+		paused, newerSuccess bool
+		want                 time.Duration
+	}{{true, true, givesUp}, {true, false, 0}, {false, true, 0}} {
+		l, r := newLock(t), &memo.Retry{After: retryAfter}
+		start := l.weekly()
+		start.Attempts = 5
+		l.try(start, friday(), -1)
+		if c.paused {
+			l.wait(r, friday())
+		}
+		if c.newerSuccess {
+			l.try(start, friday().Add(4*day), 0)
+		}
+		if got := l.wait(r, friday().Add(5*day)); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
 	}
 }
