@@ -41,9 +41,15 @@ func opened(cfg link.Config, voters ...algo.PeerName) link.Config {
 // of, and waits until they are up.
 func guest(t *testing.T, n Network) (a, b *Handler) {
 	t.Helper()
+	return guestOf(t, n, Config("a", 1), Config("b", 1))
+}
+
+// guestOf is guest with other configurations.
+func guestOf(t *testing.T, n Network, cfgA, cfgB link.Config) (a, b *Handler) {
+	t.Helper()
 	n.Unlist("b")
-	a, _ = Start(t, n, opened(Config("a", 1), "a"), false)
-	b, _ = Start(t, n, opened(Config("b", 1), "a"), false)
+	a, _ = Start(t, n, opened(cfgA, "a"), false)
+	b, _ = Start(t, n, opened(cfgB, "a"), false)
 	a.Add("b")
 	up(a, b)
 	return a, b
@@ -205,7 +211,7 @@ func removeIsBlocked() bool {
 
 // always adds and removes what neither is added nor removed.
 func always(t *testing.T, n Network) {
-	a, b := guest(t, n)
+	a, b := guestOf(t, n, patient(Config("a", 1)), patient(Config("b", 1)))
 	b.transport.Remove("a")
 	b.transport.Remove("b")
 	b.transport.Add("a")
@@ -261,8 +267,8 @@ func movesAnew(t *testing.T, n Network) {
 
 // rumour says of a peer that is up that it is elsewhere.
 func rumour(t *testing.T, n Network) {
-	a, b := guest(t, n)
-	nowhere, _ := Start(t, n, opened(Config("c", 1), "a"), true)
+	a, b := guestOf(t, n, patient(Config("a", 1)), patient(Config("b", 1)))
+	nowhere, _ := Start(t, n, opened(patient(Config("c", 1)), "a"), true)
 	a.transport.Locate("b", n.Address(nowhere.transport))
 	for range 10 { // One exchange can overtake the end of a link.
 		exchange(a, b)

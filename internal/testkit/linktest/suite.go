@@ -112,6 +112,13 @@ func brief(cfg link.Config) link.Config {
 	return cfg
 }
 
+// patient is for tests in which a link must never go down. On a busy machine, heartbeats can be
+// seconds late.
+func patient(cfg link.Config) link.Config {
+	cfg.TTL = time.Minute
+	return cfg
+}
+
 // Start starts a transport with a handler of its own. It is closed at the end
 // of the test, or by the function that is returned.
 func Start(t testing.TB, n Network, cfg link.Config, stray bool) (*Handler, func()) {
@@ -171,7 +178,7 @@ func allCome(a, b *Handler) {
 }
 
 func inOrder(t *testing.T, n Network) {
-	a, b := pair(t, n)
+	a, b := pairOf(t, n, patient(Config("a", 1)), patient(Config("b", 1)))
 	for range 10 {
 		a.Send("b", 1000)
 		b.Send("a", 700)
