@@ -166,6 +166,8 @@ func (n *network) Units() []int {
 	return units
 }
 
+func (*network) RealTime() bool { return true }
+
 func TestLinks(t *testing.T) {
 	checkGoroutines(t)
 	t.Run("suite", func(t *testing.T) { // returns when its parallel parts have

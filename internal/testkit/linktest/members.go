@@ -211,7 +211,7 @@ func removeIsBlocked() bool {
 
 // always adds and removes what neither is added nor removed.
 func always(t *testing.T, n Network) {
-	a, b := guestOf(t, n, patient(Config("a", 1)), patient(Config("b", 1)))
+	a, b := guestOf(t, n, patient(n, Config("a", 1)), patient(n, Config("b", 1)))
 	b.transport.Remove("a")
 	b.transport.Remove("b")
 	b.transport.Add("a")
@@ -267,8 +267,8 @@ func movesAnew(t *testing.T, n Network) {
 
 // rumour says of a peer that is up that it is elsewhere.
 func rumour(t *testing.T, n Network) {
-	a, b := guestOf(t, n, patient(Config("a", 1)), patient(Config("b", 1)))
-	nowhere, _ := Start(t, n, opened(patient(Config("c", 1)), "a"), true)
+	a, b := guestOf(t, n, patient(n, Config("a", 1)), patient(n, Config("b", 1)))
+	nowhere, _ := Start(t, n, opened(patient(n, Config("c", 1)), "a"), true)
 	a.transport.Locate("b", n.Address(nowhere.transport))
 	for range 10 { // One exchange can overtake the end of a link.
 		exchange(a, b)

@@ -9,7 +9,7 @@ import (
 
 // renewed replaces streams while packets are under way: nobody notices.
 func renewed(t *testing.T, n Network) {
-	a, b := pairOf(t, n, patient(Config("a", 1)), patient(Config("b", 1)))
+	a, b := pairOf(t, n, patient(n, Config("a", 1)), patient(n, Config("b", 1)))
 	before := map[*Handler]int{a: len(a.Peer("b").Reasons), b: len(b.Peer("a").Reasons)}
 	a.transport.Renew("nobody")
 	for i := range 30 {

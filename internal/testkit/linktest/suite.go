@@ -38,6 +38,8 @@ type Network interface {
 	// Units lists points at which to cut a stream on which a handshake and
 	// three batches of about ten packets go, as arguments for CutAfter.
 	Units() []int
+	// RealTime reports whether the network runs on the machine's clock instead of in virtual time.
+	RealTime() bool
 }
 
 // Transport is what all carriers' transports can do.
@@ -113,9 +115,11 @@ func brief(cfg link.Config) link.Config {
 }
 
 // patient is for tests in which a link must never go down. On a busy machine, heartbeats can be
-// seconds late.
-func patient(cfg link.Config) link.Config {
-	cfg.TTL = time.Minute
+// seconds late. In virtual time they never are, so the TTL stays as it is.
+func patient(n Network, cfg link.Config) link.Config {
+	if n.RealTime() {
+		cfg.TTL = time.Minute
+	}
 	return cfg
 }
 
@@ -178,7 +182,7 @@ func allCome(a, b *Handler) {
 }
 
 func inOrder(t *testing.T, n Network) {
-	a, b := pairOf(t, n, patient(Config("a", 1)), patient(Config("b", 1)))
+	a, b := pairOf(t, n, patient(n, Config("a", 1)), patient(n, Config("b", 1)))
 	for range 10 {
 		a.Send("b", 1000)
 		b.Send("a", 700)

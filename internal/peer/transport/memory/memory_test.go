@@ -61,6 +61,8 @@ func (n *network) Units() []int {
 	return units
 }
 
+func (*network) RealTime() bool { return false }
+
 func TestLinks(t *testing.T) {
 	for _, c := range linktest.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
