@@ -41,6 +41,9 @@ type job struct {
 	Started   uint64 // the command's, as in process
 	Session   int    // the runner's, which has other processes than the job's
 	OnlyChild bool   // The runner had no children before the command, so every orphan that it adopts is the job's.
+
+	Starting    bool // The command may already run, but the runner has not reported its group yet.
+	RunnerGroup int  // the runner's group before the command starts; it may contain processes outside the job
 }
 
 // monotonic reads a clock that is the same for all processes, in nanoseconds.
@@ -256,5 +259,8 @@ func newJob(now time.Time, t *tree) (job, string) {
 	name, entry := nameJob(now.UnixNano())
 	session, _ := unix.Getsid(0)                           // It cannot fail for the caller.
 	onlyChild := len(t.strangers) == 0 && os.Getpid() != 1 // Process 1 adopts everybody's orphans.
-	return job{Runner: os.Getpid(), Name: name, Session: session, OnlyChild: onlyChild}, entry
+	return job{
+		Runner: os.Getpid(), Name: name, Session: session, OnlyChild: onlyChild,
+		Starting: true, RunnerGroup: syscall.Getpgrp(),
+	}, entry
 }

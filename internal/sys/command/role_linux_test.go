@@ -110,6 +110,21 @@ func (h *leaseHold) Deadline() time.Time {
 	return at.Add(h.deadline.Sub(now))
 }
 
+// stallingHold stalls its runner after the command's start, before the keeper hears of the start.
+type stallingHold struct {
+	Hold
+	warn func(string)
+}
+
+func (h stallingHold) Deadline() time.Time {
+	const keeperAndCommand = 2
+	if len(childrenOf("/proc/self")) >= keeperAndCommand {
+		h.warn("stalled")
+		<-h.Context().Done()
+	}
+	return h.Hold.Deadline()
+}
+
 var began = time.Now()
 
 // clock is the time of the lease.
@@ -199,6 +214,9 @@ func roleRun() int {
 	if a, b, err := os.Pipe(); err == nil {
 		a.Close()
 		b.Close()
+	}
+	if os.Getenv("COMMAND_STALL") != "" {
+		return c.Run(ctx, stallingHold{hold, spec.Warn}).Code
 	}
 	if os.Getenv("COMMAND_TWICE") != "" {
 		c.Run(ctx, hold)

@@ -36,9 +36,39 @@ func (t *tracker) killKnown(j *job, gone bool, kill func([]process)) {
 	t.note(*j) // In other cases, a parent may be the only link to its children.
 	noted := t.known
 	kill(living(slices.Clone(noted)))
+	if j.Starting {
+		t.killUnreported(*j, gone, kill)
+	}
 	t.killGroup(j, gone, kill)
 	t.known, t.ending = slices.Concat(noted, t.known), true // The survey needs the sessions of the dead, too.
 	kill(j.hiddenGroups(t.known))
+}
+
+// killUnreported kills the groups that may be the command's, if the runner was stopped or killed
+// before it could report that group. It has to search all processes.
+func (t *tracker) killUnreported(j job, gone bool, kill func([]process)) {
+	all := living(processes())
+	named := slices.DeleteFunc(slices.Clone(all), func(p process) bool { return p.session != j.Session || !j.named(p.thread) })
+	// qemu-user makes up the start time in /proc/self/stat, but not that of a thread.
+	keeper, _ := readStat("/proc/self/task/"+strconv.Itoa(t.self)+"/stat", make([]byte, statSize))
+	for _, group := range j.ownGroups(slices.Concat(t.known, named), all, keeper.started) {
+		j.Group = group
+		t.killGroup(&j, gone, kill)
+	}
+}
+
+// ownGroups returns the members' groups in the runner's session, except the runner's group and those
+// with a process that is older than the keeper, which starts before the command. It is a pure function.
+func (j job) ownGroups(members, all []process, keeperStarted uint64) (groups []int) {
+	for _, p := range members {
+		older := slices.ContainsFunc(all, func(q process) bool { return q.group == p.group && q.started < keeperStarted })
+		foreign := p.group <= 1 || p.group == j.RunnerGroup || older
+		if p.session == j.Session && !foreign {
+			groups = append(groups, p.group)
+		}
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
 }
 
 // killGroup kills the rest of the command's group: hidden processes, and young orphans with their

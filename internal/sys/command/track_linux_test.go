@@ -35,6 +35,55 @@ func TestKeeperFindsSession(t *testing.T) {
 	dies(t, leader)
 }
 
+// The runner dies before it has told the keeper the command's group. Only that group leads to a
+// worker without the job's environment.
+func TestKeeperInfersGroup(t *testing.T) {
+	t.Parallel()
+	r := startRun(t, []string{"COMMAND_STALL=yes"}, "bash", "-c", `sh -c 'echo $$; kill -STOP $$'`+startRelatives+"exec sleep 1000")
+	r.warning() // Until it stalls, the runner would continue its keeper.
+	gate := r.pid()
+	p, _ := lookUp(gate)
+	command := p.parent
+	keeper := r.keeper(command)
+	_ = unix.Kill(keeper, unix.SIGSTOP) // A running keeper could note the workers.
+	eventually(t, "both stop", func() bool { return state(keeper) == 'T' && state(gate) == 'T' })
+	_ = unix.Kill(gate, unix.SIGCONT)
+	workers := r.relatives()
+	for _, pid := range workers { // A process has no environment during its exec.
+		eventually(t, "the worker sleeps", func() bool {
+			worker, _ := lookUp(pid)
+			return worker.name == "sleep" && state(pid) == 'S'
+		})
+	}
+	r.signal(unix.SIGKILL)
+	_ = r.Wait()
+	r.ended = true
+	dies(t, command)
+	_ = unix.Kill(keeper, unix.SIGCONT)
+	for _, pid := range workers {
+		dies(t, pid)
+	}
+}
+
+func TestOwnGroups(t *testing.T) {
+	const login, script, stranger, dead = 5, 9, 10, 12
+	members := []process{
+		{pid: 13, group: dead, session: login},
+		{pid: 14, group: 14, session: login},
+		{pid: 15, group: dead, session: login},
+		{pid: 16, group: 16, session: 16},
+		{pid: 17, group: script, session: login},
+		{pid: 18, group: stranger, session: login},
+		{pid: 19, group: 1, session: login}, // A signal to -1 would reach every process.
+		{pid: 20, group: 0, session: login}, // The group is outside the PID namespace.
+	}
+	all := []process{{group: stranger, started: 99}, {group: dead, started: 100}}
+	got := job{Session: login, RunnerGroup: script}.ownGroups(members, all, 100)
+	if want := []int{dead, 14}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestMembers(t *testing.T) {
 	const login, runner, self, early, late = 5, 10, 11, 100, 200
 	p := func(pid, parent, session int, started uint64) process {
