@@ -159,14 +159,24 @@ func (h *leaseHold) obey(orders *os.File, cancel context.CancelFunc) {
 	}
 }
 
-// roleRun runs its arguments. If COMMAND_FD is set, descriptors 3 and 4 bring
-// orders and take reports. COMMAND_ORDERS is a pipe that brings orders.
-func roleRun() int {
-	ttl, _ := time.ParseDuration(os.Getenv("COMMAND_TTL"))
+func specFromEnv() Spec {
 	after, err := time.ParseDuration(os.Getenv("COMMAND_KILL_AFTER"))
 	if err != nil {
 		after = 10 * time.Second
 	}
+	spec := Spec{Args: os.Args[1:], Shell: os.Getenv("COMMAND_SHELL") != "", CommandOnly: os.Getenv("COMMAND_ONLY") != "", KillAfter: after, Keeper: []string{"keeper"}}
+	spec.MaxTime, _ = time.ParseDuration(os.Getenv("COMMAND_MAX_TIME"))
+	spec.SignalGroup = os.Getenv("COMMAND_SIGNAL_GROUP") != ""
+	if os.Getenv("COMMAND_EARLY") != "" {
+		spec.Listening = interruptSelf
+	}
+	return spec
+}
+
+// roleRun runs its arguments. If COMMAND_FD is set, descriptors 3 and 4 bring
+// orders and take reports. COMMAND_ORDERS is a pipe that brings orders.
+func roleRun() int {
+	ttl, _ := time.ParseDuration(os.Getenv("COMMAND_TTL"))
 	hold := &leaseHold{ttl: ttl, heard: make(chan struct{}), renewed: make(chan struct{})}
 	hold.rate, _ = strconv.Atoi(os.Getenv("COMMAND_RATE"))
 	if ends, err := time.ParseDuration(os.Getenv("COMMAND_ENDS")); err == nil {
@@ -188,12 +198,7 @@ func roleRun() int {
 			go hold.obey(f, cancel)
 		}
 	}
-	spec := Spec{Args: os.Args[1:], Shell: os.Getenv("COMMAND_SHELL") != "", CommandOnly: os.Getenv("COMMAND_ONLY") != "", KillAfter: after, Keeper: []string{"keeper"}}
-	spec.MaxTime, _ = time.ParseDuration(os.Getenv("COMMAND_MAX_TIME"))
-	spec.SignalGroup = os.Getenv("COMMAND_SIGNAL_GROUP") != ""
-	if os.Getenv("COMMAND_EARLY") != "" {
-		spec.Listening = interruptSelf
-	}
+	spec := specFromEnv()
 	if hold.rate > 1 {
 		spec.Timer = func(d time.Duration) time.Duration { return d / time.Duration(hold.rate) }
 		spec.Keeper = nil // it would be in time
