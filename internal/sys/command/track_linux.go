@@ -36,39 +36,9 @@ func (t *tracker) killKnown(j *job, gone bool, kill func([]process)) {
 	t.note(*j) // In other cases, a parent may be the only link to its children.
 	noted := t.known
 	kill(living(slices.Clone(noted)))
-	if j.Starting {
-		t.killUnreported(*j, gone, kill)
-	}
 	t.killGroup(j, gone, kill)
 	t.known, t.ending = slices.Concat(noted, t.known), true // The survey needs the sessions of the dead, too.
 	kill(j.hiddenGroups(t.known))
-}
-
-// killUnreported kills the groups that may be the command's, if the runner was stopped or killed
-// before it could report that group. It has to search all processes.
-func (t *tracker) killUnreported(j job, gone bool, kill func([]process)) {
-	all := living(processes())
-	named := slices.DeleteFunc(slices.Clone(all), func(p process) bool { return p.session != j.Session || !j.named(p.thread) })
-	// qemu-user makes up the start time in /proc/self/stat, but not that of a thread.
-	keeper, _ := readStat("/proc/self/task/"+strconv.Itoa(t.self)+"/stat", make([]byte, statSize))
-	for _, group := range j.ownGroups(slices.Concat(t.known, named), all, keeper.started) {
-		j.Group = group
-		t.killGroup(&j, gone, kill)
-	}
-}
-
-// ownGroups returns the members' groups in the runner's session, except the runner's group and those
-// with a process that is older than the keeper, which starts before the command. It is a pure function.
-func (j job) ownGroups(members, all []process, keeperStarted uint64) (groups []int) {
-	for _, p := range members {
-		older := slices.ContainsFunc(all, func(q process) bool { return q.group == p.group && q.started < keeperStarted })
-		foreign := p.group <= 1 || p.group == j.RunnerGroup || older
-		if p.session == j.Session && !foreign {
-			groups = append(groups, p.group)
-		}
-	}
-	slices.Sort(groups)
-	return slices.Compact(groups)
 }
 
 // killGroup kills the rest of the command's group: hidden processes, and young orphans with their
@@ -123,11 +93,43 @@ func (j job) hiddenGroups(members []process) (groups []process) {
 // the keeper's siblings that have the job's group or environment, and their descendants.
 func (t *tracker) survey(j job, parent int) []process {
 	all, anyParent := processesWithHidden(t.roots(j)...), !canAdopt()
+	noted := t.known
 	t.update(j, all)
 	known := identities(t.known)
-	return append(j.hiddenGroups(t.known), living(family(all, func(p process) bool {
+	found := family(all, func(p process) bool {
 		return known[p.identity()] || (p.parent == parent || anyParent) && p.pid != t.self && j.has(p)
-	}))...)
+	})
+	if j.Starting {
+		found = append(found, t.unreported(j, slices.Concat(noted, found), all)...)
+	}
+	return append(j.hiddenGroups(t.known), living(found)...)
+}
+
+// unreported returns the members' groups that may be the command's, with their processes and descendants.
+// It is needed if the runner was stopped or killed before it could report the command's group.
+func (t *tracker) unreported(j job, members, all []process) (found []process) {
+	// qemu-user makes up the start time in /proc/self/stat, but not that of a thread.
+	keeper, _ := readStat("/proc/self/task/"+strconv.Itoa(t.self)+"/stat", make([]byte, statSize))
+	for _, group := range j.ownGroups(members, all, keeper.started) {
+		if alive := living(family(all, func(p process) bool { return p.group == group })); len(alive) > 0 {
+			found = slices.Concat(found, []process{{pid: -group}}, alive)
+		}
+	}
+	return found
+}
+
+// ownGroups returns the members' groups in the runner's session, except the runner's group and those
+// with a process that is older than the keeper, which starts before the command. It is a pure function.
+func (j job) ownGroups(members, all []process, keeperStarted uint64) (groups []int) {
+	for _, p := range members {
+		older := slices.ContainsFunc(all, func(q process) bool { return q.group == p.group && q.started < keeperStarted })
+		foreign := p.group <= 1 || p.group == j.RunnerGroup || older
+		if p.session == j.Session && !foreign {
+			groups = append(groups, p.group)
+		}
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
 }
 
 // members returns the processes that are certain to descend from the command. It is a pure function.

@@ -65,6 +65,35 @@ func TestKeeperInfersGroup(t *testing.T) {
 	}
 }
 
+// A build server may give its client's environment to a worker. That worker leads to an unreported
+// group only if the worker is an orphan beside the keeper.
+func TestUnreportedGroupNeedsOrphan(t *testing.T) {
+	t.Parallel()
+	if !canAdopt() {
+		t.Skip("without subreapers, the environment alone identifies a job")
+	}
+	out, in := pipe(t)
+	worker := exec.CommandContext(t.Context(), "sh", "-c", `echo $$; kill -STOP $$`)
+	worker.Stdout, worker.Env, worker.SysProcAttr = in, []string{jobEnv + "=" + t.Name()}, &syscall.SysProcAttr{Setsid: true}
+	if err := worker.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = worker.Wait() })
+	var pid int
+	if _, err := fmt.Fscan(out, &pid); err != nil {
+		t.Fatal(err)
+	}
+	for keepersParent, want := range map[int]bool{os.Getpid(): true, os.Getppid(): false} {
+		j, seen := job{Runner: -1, Name: t.Name(), Session: pid, Starting: true}, new(tracker)
+		var targets []process
+		seen.killKnown(&j, true, func(list []process) { targets = append(targets, list...) })
+		targets = append(targets, seen.survey(j, keepersParent)...)
+		if got := slices.Contains(pids(targets), -pid); got != want {
+			t.Errorf("the keeper kills the worker's group: %t, want %t", got, want)
+		}
+	}
+}
+
 func TestOwnGroups(t *testing.T) {
 	const login, script, stranger, dead = 5, 9, 10, 12
 	members := []process{
