@@ -2,7 +2,7 @@
 // three levels:
 //
 //	go test ./...                              quick
-//	CONCH_TESTS=all go test ./...              also the slow tests, as in .ci/run
+//	CONCH_TESTS=all go test ./...              also the slow tests, as in .ci/run more
 //	CONCH_TESTS=deep go test -timeout 0 ./...  also long runs and deliberate mistakes, as in .ci/deep
 //
 // At the deep level, CONCH_EFFORT=N plays N times as many seeds and rounds.
