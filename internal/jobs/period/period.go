@@ -122,7 +122,7 @@ func Cron(text, zone string) (Schedule, error) {
 		return Schedule{}, err
 	}
 	if _, fires := s.nextStart(reference()); !fires {
-		return Schedule{}, fmt.Errorf("the schedule never fires: the clocks of %s skip all the times that it names; choose another hour", s.zone)
+		return Schedule{}, fmt.Errorf("%w: the clocks of %s skip all the times that it names; choose another hour", ErrNever, s.zone)
 	}
 	return s, nil
 }
@@ -147,6 +147,9 @@ func (s Schedule) Length() time.Duration { return s.every }
 
 // Source returns the arguments with which Cron returns s.
 func (s Schedule) Source() (expression, zone string) { return s.text, s.zone.String() }
+
+// In returns t on the clocks of the schedule's zone.
+func (s Schedule) In(t time.Time) time.Time { return t.In(cmp.Or(s.zone, time.UTC)) }
 
 // String describes the schedule for people. Different schedules have different descriptions.
 func (s Schedule) String() string {

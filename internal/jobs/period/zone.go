@@ -8,6 +8,12 @@ import (
 	_ "time/tzdata" // All machines must know a zone, even those without a database of them.
 )
 
+// CheckZone returns an error unless a schedule can have the named zone.
+func CheckZone(name string) error {
+	_, err := loadZone(name)
+	return err
+}
+
 // loadZone accepts only names that mean the same on every machine. An empty name is UTC.
 func loadZone(name string) (*time.Location, error) {
 	name = cmp.Or(strings.TrimSpace(name), "UTC")
