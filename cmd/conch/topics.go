@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/conchlock/conch/cmd/conch/lock"
+	"github.com/conchlock/conch/cmd/conch/lock/background"
 	"github.com/conchlock/conch/cmd/conch/settings"
 )
 
@@ -35,7 +35,7 @@ func topics() []topic {
 			"  conch lock report --name a --peers-file peers.txt -- ./report.sh\n\n" +
 			"Without --name, the commands use the running peer, and refuse flags that describe another\n" +
 			"cluster.",
-		flags: lock.EmbeddedFlags(),
+		flags: background.EmbeddedFlags(),
 	}, {
 		name: "values", short: "How to write durations and paths",
 		text: "A duration is a number of seconds, or has units: 500ms, 30s, 10m, 2h, 7d, 1h30m. A day has\n" +

@@ -12,13 +12,14 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/lock/background"
 	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
 // part is a session with a peer that this job shares with others.
 type part struct {
 	*client.Client
-	shared *attachment
+	shared *background.Attachment
 }
 
 // Close returns when the peer has ended, unless other jobs need it.
@@ -38,12 +39,12 @@ const takenPause = time.Second
 // takePart takes part in the cluster, for as long as the job lasts. Where another process has
 // the peer's name, it waits for its turn.
 func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name string) (conch.Locks, error) {
-	s, err := loadForJobs(cmd)
+	s, err := background.Load(cmd)
 	if err != nil {
 		return nil, err
 	}
 	s.Warn(cmd)
-	at, err := placeFor(s)
+	at, err := background.PlaceFor(s)
 	if err != nil { // nothing can be shared
 		p, err := conch.Join(ctx, s.Peer)
 		if err != nil && cmd.Context().Err() != nil {
@@ -64,7 +65,7 @@ func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name str
 		case ctx.Err() != nil:
 			o.local.Addr = "" // Asking who holds the lock would take even longer.
 			return nil, o.notAcquired(cmd.Context(), name, fmt.Errorf("lock %q: %w: the peer in the background: %w", name, conch.ErrNotAcquired, context.Cause(ctx)))
-		case !errors.Is(err, errNameTaken):
+		case !errors.Is(err, background.ErrNameTaken):
 			return nil, exit.With(exit.NoPeer, err)
 		case !said && !o.try:
 			o.say(fmt.Sprintf("waiting until the peer's address is free: %v", err))
@@ -76,7 +77,7 @@ func (o *lockOptions) takePart(ctx context.Context, cmd *cobra.Command, name str
 }
 
 // joinJobs gets a part in the peer at a place, and begins a session with it.
-func (o *lockOptions) joinJobs(ctx context.Context, cmd *cobra.Command, at *place) (*part, error) {
+func (o *lockOptions) joinJobs(ctx context.Context, cmd *cobra.Command, at *background.Place) (*part, error) {
 	shared, err := at.Join(ctx, o.log())
 	if err != nil {
 		return nil, err
@@ -88,3 +89,7 @@ func (o *lockOptions) joinJobs(ctx context.Context, cmd *cobra.Command, at *plac
 	}
 	return &part{c, shared}, nil
 }
+
+// ServeJobs runs the peer in the background. It returns only if the arguments of this process ask for
+// something else.
+func ServeJobs(args []string) { background.Serve(args) }

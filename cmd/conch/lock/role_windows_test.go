@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/conchlock/conch/cmd/conch/lock/background"
 )
 
 // role returns a command that the test binary carries out itself, as Windows has no sh:
@@ -28,7 +30,7 @@ func playRole(args []string) {
 	name, rest := args[1], args[2:]
 	if name == "start" || name == "both" {
 		cmd := exec.Command(rest[0], rest[1:]...)
-		cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdin, os.Stdout, os.Stderr, inSession()
+		cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdin, os.Stdout, os.Stderr, background.InSession()
 		if err := cmd.Start(); err != nil {
 			panic(err)
 		}

@@ -1,4 +1,4 @@
-package lock
+package background
 
 import (
 	"context"
@@ -18,17 +18,17 @@ import (
 	"github.com/conchlock/conch/internal/server/daemon"
 )
 
-// errNameTaken ends the sentence that says that the peer's address is in use.
-var errNameTaken = errors.New("by another job, or by conch peer: if conch peer runs on this machine, omit --name")
+// ErrNameTaken ends the sentence that says that the peer's address is in use.
+var ErrNameTaken = errors.New("by another job, or by conch peer: if conch peer runs on this machine, omit --name")
 
-// place is where jobs meet that share a peer: see background.go.
-type place struct {
+// Place is where jobs meet that share a peer: see peer.go.
+type Place struct {
 	path  string
 	flags []string // of the peer
 }
 
-// attachment is a job's part in the peer.
-type attachment struct {
+// Attachment is a job's part in the peer.
+type Attachment struct {
 	Addr string          // where the peer serves programs
 	Gone context.Context // ends with the peer
 
@@ -40,7 +40,7 @@ const endTime = 5 * time.Second
 
 // Join gets a part in the peer, which is started if need be. The peer's warnings go to
 // stderr then.
-func (p *place) Join(ctx context.Context, stderr io.Writer) (*attachment, error) {
+func (p *Place) Join(ctx context.Context, stderr io.Writer) (*Attachment, error) {
 	for {
 		conn, err := attach(ctx, p.path+".jobs")
 		if ctx.Err() != nil {
@@ -57,12 +57,12 @@ func (p *place) Join(ctx context.Context, stderr io.Writer) (*attachment, error)
 			_, _ = io.Copy(io.Discard, conn) // However the connection ends, the peer is gone.
 			end()
 		}()
-		return &attachment{Addr: local.UnixPrefix + p.path + ".sock", Gone: gone, conn: conn}, nil
+		return &Attachment{Addr: local.UnixPrefix + p.path + ".sock", Gone: gone, conn: conn}, nil
 	}
 }
 
 // Close gives the part back, and returns when the peer has ended, unless other jobs need it.
-func (p *attachment) Close() error {
+func (p *Attachment) Close() error {
 	// These calls fail only if the peer has ended already.
 	_ = p.conn.(*net.UnixConn).CloseWrite()
 	_ = p.conn.SetReadDeadline(time.Now().Add(endTime))
@@ -71,7 +71,7 @@ func (p *attachment) Close() error {
 }
 
 // Leave gives the part back, and waits for nothing.
-func (p *attachment) Leave() error { return p.conn.Close() }
+func (p *Attachment) Leave() error { return p.conn.Close() }
 
 // attach connects a job to its peer, and returns when that is ready.
 func attach(ctx context.Context, socket string) (net.Conn, error) {
@@ -91,10 +91,10 @@ func attach(ctx context.Context, socket string) (net.Conn, error) {
 	return conn, nil
 }
 
-// placeFor says where the jobs find their peer; an error, that they cannot share one. Jobs
+// PlaceFor says where the jobs find their peer; an error, that they cannot share one. Jobs
 // that say different things of the cluster do not meet there, nor do those of different
 // services of systemd, which kills what is left when a service ends.
-func placeFor(s settings.Peer) (*place, error) {
+func PlaceFor(s settings.Peer) (*Place, error) {
 	peers, err := s.Peer.Discovery.Peers()
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func placeFor(s settings.Peer) (*place, error) {
 		}
 	}
 	path, err := daemon.JobsPlace(s.Peer.Name, same.Sum(nil)[:8])
-	return &place{path, flags}, err
+	return &Place{path, flags}, err
 }
 
 // systemdService names the service in which this process runs; empty if it is in none.

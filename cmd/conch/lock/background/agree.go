@@ -1,4 +1,4 @@
-package lock
+package background
 
 import (
 	"context"
@@ -21,12 +21,12 @@ import (
 	"github.com/conchlock/conch/internal/rpc/local"
 )
 
-// agree checks the flags of AddCluster for a command that uses the running peer at addr
+// Agree checks the flags of AddCluster for a command that uses the running peer at addr
 // instead of starting one. It returns bad usage if they describe another cluster, because a
 // lock there would exclude nobody. It warns about flags that only a new peer could use.
 //
 // Status asks the peer at an address. It is not called if no such flag is given.
-func agree(cmd *cobra.Command, o *settings.Flags, addr string, status func(addr string) (conch.Status, error)) error {
+func Agree(cmd *cobra.Command, o *settings.Flags, addr string, status func(addr string) (conch.Status, error)) error {
 	flags := slices.DeleteFunc(EmbeddedFlags(), func(name string) bool { return !cmd.Flags().Changed(name) })
 	slices.Sort(flags)
 	if len(flags) == 0 {

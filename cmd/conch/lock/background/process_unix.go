@@ -1,6 +1,6 @@
 //go:build unix
 
-package lock
+package background
 
 import (
 	"os"
@@ -8,13 +8,13 @@ import (
 	"syscall"
 )
 
-// inSession is for a process that gets no signals from the terminal.
-func inSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
+// InSession is for a process that gets no signals from the terminal.
+func InSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
-// keepFiles has the files that this process was given closed in those that it starts, but
+// KeepFiles has the files that this process was given closed in those that it starts, but
 // for stdin, stdout and stderr: whoever waits for their end, or for a lock on one, would
 // wait for the peer in the background.
-func keepFiles() {
+func KeepFiles() {
 	list, _ := os.ReadDir("/dev/fd")
 	for _, f := range list {
 		if fd, err := strconv.Atoi(f.Name()); err == nil && fd > 2 {
