@@ -118,5 +118,5 @@ func cutWord(text string) (word, rest string) {
 func cutVariable(text string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(text, "=")
 	name = strings.TrimSpace(name)
-	return name, strings.TrimSpace(value), ok && isName(name, ".-")
+	return name, strings.TrimSpace(value), ok && isName(name, ".-") && !strings.Contains(digits, name[:1])
 }
