@@ -25,9 +25,11 @@ func program(command string) string {
 			return ""
 		case preparing, prepares(word):
 			preparing = true
+		case word[0] == '<', word[0] == '>':
+			return ""
 		case word == "-c", word == "-lc", word == "-ec": // The command goes on inside the quotes.
 			command = strings.TrimLeft(command, " \t'\"")
-		case strings.Contains(word, "="), strings.ContainsAny(word[:1], "-<>"+digits), wraps(base):
+		case strings.Contains(word, "="), strings.ContainsAny(word[:1], "-"+digits), wraps(base):
 		default:
 			base = strings.TrimLeft(base, "${")
 			return base[:min(maxProgram, len(base)-len(strings.TrimLeft(base, wordChars+"-")))]
@@ -67,7 +69,7 @@ func cutShellWord(command string) (word, rest string) {
 		switch opener := strings.IndexByte("'\"`({", c); {
 		case c == '\\':
 			return "", ""
-		case closer == 0 && strings.IndexByte(" \t;&|", c) >= 0:
+		case closer == 0 && i > 0 && strings.IndexByte(" \t;&|<>", c) >= 0:
 			return string(text), command[i:]
 		case closer != 0 && c == closer:
 			closers = closers[:len(closers)-1]
