@@ -42,12 +42,17 @@ soon has_address web1
 ! has_address web2 || fail 'both machines have the address after a stop'
 kill $first
 
+echo 'the script of the floating address fails when its link has no carrier'
+code=0
+unshare -n sh -c 'ip link add eth0 up type veth peer name other || exit 2; timeout 30 sh address.sh' || code=$?
+[ $code = 1 ] || fail "the script has ended with $code"
+
 echo 'a web server whose worker is frozen loses the lead'
 printf '%s\n' '#!/bin/sh' 'exec nginx -p . -e errors -c nginx.conf' >app
 echo 'pid pid; daemon off; events {} http { access_log access; server { listen 8080; return 200; } }' >nginx.conf
 chmod +x app
 lead=$(block 'health check')
-on web1 sh -c "exec ${lead/ -- / --health-interval 2s -- }" &
+on web1 sh -c "exec $lead" &
 soon test -s access
 on web2 sh -c "exec $lead" &
 master=$(<pid)

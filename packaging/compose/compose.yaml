@@ -1,5 +1,5 @@
-# Three peers that form an encrypted cluster, and a job. docs/containers.md says how to build the
-# images and create the secrets.
+# Three peers that form an encrypted cluster, a job and a crontab. docs/containers.md says how to
+# build the images and create the secrets.
 name: conch-cluster
 
 x-peer: &peer
@@ -43,9 +43,25 @@ services:
     cap_drop: ["ALL"]
     security_opt: ["no-new-privileges:true"]
 
+  # The credential is from: conch invite --client shop --locks 'shop/*' --rights take
+  cron:
+    profiles: [cron] # It starts only with: docker compose up cron
+    image: conch-job:local
+    command: ["conch", "cron", "shop", "/etc/conch/cron/shop"]
+    volumes: ["./cron:/etc/conch/cron:ro"] # A mount of only the file would miss its replacement.
+    environment: {CONCH_CREDENTIAL_FILE: /run/secrets/shop}
+    secrets: [shop]
+    deploy: {replicas: 2}
+    restart: always
+    stop_grace_period: 30s # Runs may go on for --drain, which is 20 seconds, and then need time to end.
+    read_only: true
+    cap_drop: ["ALL"]
+    security_opt: ["no-new-privileges:true"]
+
 secrets:
   invitation: {file: secrets/invitation}
   jobs: {file: secrets/jobs}
+  shop: {file: secrets/shop}
 
 volumes:
   state-0:

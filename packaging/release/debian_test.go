@@ -50,6 +50,7 @@ func testDebian(t *testing.T, source, dir, tarball string) {
 		t.Errorf("there is no user conch:\n%s", users)
 	}
 	checkFiles(t, root, true, "usr/bin/conch", "usr/lib/systemd/system/conch.service", "etc/conch/conch.toml")
+	checkFiles(t, root, true, "usr/lib/systemd/system/conch-cron@.service", "etc/conch/cron", "etc/needrestart/conf.d/conch.conf")
 	checkProgram(t, filepath.Join(root, "usr/bin/conch"), filepath.Join(root, "usr/share/man/man1"),
 		filepath.Join(root, "usr/share/bash-completion/completions/conch"), filepath.Join(root, "usr/share/doc/conch/LICENSES.txt"))
 
@@ -64,13 +65,14 @@ func testDebian(t *testing.T, source, dir, tarball string) {
 	if err := write(filepath.Join(root, "etc/conch/conch.toml"), config); err != nil {
 		t.Fatal(err)
 	}
-	run(t, "", "systemctl", "--quiet", "--root="+root, "enable", "conch.service")
+	run(t, "", "systemctl", "--quiet", "--root="+root, "enable", "conch.service", "conch-cron@shop.service")
+	run(t, root, "touch", "etc/conch/cron/shop")
 	folder := filepath.Join(dir, strings.TrimSuffix(tarball, ".tar.gz"))
 	run(t, dir, "tar", "-xzf", tarball)
 	if err := writeDebian(source, dir, folder, runtime.GOARCH, version{"1.2.4", time.Now()}); err != nil {
 		t.Fatal(err)
 	}
-	if said := dpkg("--install", "conch_1.2.4_"+runtime.GOARCH+".deb"); !strings.Contains(said, "systemctl restart conch") {
+	if said := dpkg("--install", "conch_1.2.4_"+runtime.GOARCH+".deb"); !strings.Contains(said, "systemctl restart conch") || !strings.Contains(said, "conch-cron@") {
 		t.Errorf("upgrading does not say how to use the new version:\n%s", said)
 	}
 	if text := read(t, root, "etc/conch/conch.toml"); text != config {
@@ -82,7 +84,8 @@ func testDebian(t *testing.T, source, dir, tarball string) {
 
 	dpkg("--remove", "conch")
 	checkFiles(t, root, false, "usr/bin/conch")
-	checkFiles(t, root, true, "etc/conch/conch.toml", "var/lib/conch/votes")
+	checkFiles(t, root, true, "etc/conch/conch.toml", "etc/conch/cron/shop", "var/lib/conch/votes")
+	run(t, root, "rm", "etc/conch/cron/shop")
 	dpkg("--install", "conch_1.2.4_"+runtime.GOARCH+".deb")
 	run(t, "", "systemctl", "--quiet", "--root="+root, "is-enabled", "conch.service")
 	if said := dpkg("--purge", "conch"); !strings.Contains(said, "rm -rf /var/lib/conch") {
