@@ -72,7 +72,7 @@ func TestLaptopStudiesByHand(t *testing.T) {
 		t.Run(dir, func(t *testing.T) {
 			m := newLaptop(t)
 			lines := commandsUnder(t, page, heading, 4)
-			m.run(0, lines[0])
+			m.says(0, lines[0], lines[1:]...)
 			var peers []*child.Process
 			for _, line := range lines[1:] {
 				peers = append(peers, m.peer(strings.TrimPrefix(line, "conch ")))

@@ -60,7 +60,7 @@ func Demo() *cobra.Command {
 	f.IntVar(&o.Peers, "peers", 3, "number of peers")
 	f.IntVar(&o.Entries, "entries", 3, "how often each peer enters the critical section")
 	f.StringVar(&o.Algorithm, "algorithm", roster.Default, roster.Choices())
-	f.StringVar(&o.Discovery, "discovery", "file", "how peers learn of each other: file, flags or serf")
+	addDiscovery(cmd, &o.Discovery)
 	f.Uint64Var(&o.Seed, "seed", 0, "determines when peers want the lock (default: a random seed, which is printed)")
 	f.StringVar(&o.Dir, "dir", "", "new or empty directory for everything about the run (default: a new one in runs)")
 	f.BoolVar(&o.crash, "crash", false, "kill the peer in the critical section, and start it again later")
@@ -86,8 +86,8 @@ func (o *demoOptions) complete() error {
 	if _, err := roster.New(o.Algorithm); err != nil {
 		return exit.Usage("--algorithm: %w", err)
 	}
-	if !slices.Contains([]string{"file", "flags", "serf"}, o.Discovery) {
-		return exit.Usage("--discovery %q: use file, flags or serf", o.Discovery)
+	if err := checkDiscovery(o.Discovery); err != nil {
+		return err
 	}
 	if err := o.completeFaults(); err != nil {
 		return err
@@ -330,4 +330,15 @@ func invocation() string {
 		return "go run ./cmd/conch"
 	}
 	return "conch"
+}
+
+func addDiscovery(cmd *cobra.Command, discovery *string) {
+	cmd.Flags().StringVar(discovery, "discovery", "file", "how peers learn of each other: file, flags or serf")
+}
+
+func checkDiscovery(discovery string) error {
+	if !slices.Contains([]string{"file", "flags", "serf"}, discovery) {
+		return exit.Usage("--discovery %q: use file, flags or serf", discovery)
+	}
+	return nil
 }

@@ -198,12 +198,12 @@ func (w *world) verdict() Verdict {
 	}
 	switch len(inside) {
 	case 0:
-		return Verdict{OK: true, Text: "Sound: nobody is inside."}
+		return Verdict{OK: true, Text: "Safe so far: nobody is inside."}
 	case 1:
-		return Verdict{OK: true, Text: fmt.Sprintf("Sound: only %s is inside.", inside[0])}
+		return Verdict{OK: true, Text: fmt.Sprintf("Safe so far: only %s is inside.", inside[0])}
 	}
 	if together {
-		return Verdict{OK: true, Text: "Sound: " + list(inside) + " share the lock."}
+		return Verdict{OK: true, Text: "Safe so far: " + list(inside) + " share the lock."}
 	}
 	return Verdict{Text: list(inside) + " are inside at the same time."}
 }

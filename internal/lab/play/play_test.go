@@ -139,12 +139,12 @@ func TestShare(t *testing.T) {
 	}
 	until(0, "")
 	until(1, "fbfa")
-	if f := last(); f.Verdict.Text != "Sound: a and b share the lock." || !f.Resource.OK || f.Resource.Writer != 0 {
+	if f := last(); f.Verdict.Text != "Safe so far: a and b share the lock." || !f.Resource.OK || f.Resource.Writer != 0 {
 		t.Errorf("%s: %s %+v, %+v", r.Word, r.Wrong, f.Resource, f.Verdict)
 	}
 	r, _ = p.Play(r.Word+"rclalb", 0)
 	until(2, "fcfb")
-	if f := last(); f.Verdict.Text != "Sound: only c is inside." || f.Resource.OK || f.Resource.Writer != 1 {
+	if f := last(); f.Verdict.Text != "Safe so far: only c is inside." || f.Resource.OK || f.Resource.Writer != 1 {
 		t.Errorf("%s: %s %+v, %+v", r.Word, r.Wrong, f.Resource, f.Verdict)
 	}
 }

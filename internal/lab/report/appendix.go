@@ -146,7 +146,7 @@ func logText(e *trace.Event, locks bool) string {
 		}
 	}
 	if e.Reason != "" && e.Kind != trace.Note {
-		b.WriteString(": " + e.Reason)
+		b.WriteString(wording.Reason(e.Kind, e.Reason))
 	}
 	return b.String()
 }

@@ -179,6 +179,8 @@ func (r *run) draw(o spacetime.Options) (*spacetime.Timeline, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Begin = r.begin
+	if o.Begin.IsZero() {
+		o.Begin = r.begin
+	}
 	return spacetime.Collect(m, o)
 }

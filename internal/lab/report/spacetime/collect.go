@@ -55,7 +55,7 @@ const stepMax = time.Millisecond
 func newCollector(names []algo.PeerName, o Options) *collector {
 	c := &collector{
 		Options: o, locks: map[string]bool{}, column: map[algo.PeerName]int{}, flying: map[trace.MessageID]flight{},
-		t: &Timeline{lock: o.Lock, begin: o.Begin, path: o.Path, traces: len(names)},
+		t: &Timeline{lock: o.Lock, begin: o.Begin, origin: cmp.Or(o.Origin, "the beginning"), path: o.Path, traces: len(names)},
 	}
 	for _, name := range names {
 		c.who(name)
@@ -351,7 +351,7 @@ func (s *step) tip(e *history.Merged) {
 		text += " with fencing token " + strconv.FormatUint(uint64(e.Token), 10) + portion(e.Share)
 	}
 	if e.Reason != "" && e.Kind != trace.Note {
-		text += ": " + e.Reason
+		text += wording.Reason(e.Kind, e.Reason)
 	}
 	s.tips = append(s.tips, wording.Cut(text, 160))
 }

@@ -77,7 +77,7 @@ func (s *sheet) legend() legend {
 			p.d.Add(drawing.Line{Points: []drawing.Point{{X: x, Y: y}, {X: x + 20, Y: y}}, Width: 1, Ink: drawing.Grid, Dash: drawing.Dotted})
 		})
 	}
-	l.lines = append(l.lines, "Time runs downwards, step by step and not to scale; at the left, milliseconds since the beginning, by the peers' own clocks.")
+	l.lines = append(l.lines, "Time runs downwards, step by step and not to scale; at the left, milliseconds since "+s.origin+", by the peers' own clocks.")
 	switch {
 	case s.more > 0:
 		l.lines = append(l.lines, fmt.Sprintf("These are the first %s; %d more follow.", wording.Count(len(s.arrows), "message"), s.more))

@@ -26,9 +26,10 @@ import (
 type Options struct {
 	Lock string // empty: the only one there is
 
-	// Begin is when the run began: times are counted from there. If it is
-	// zero, that is the first event.
+	// Times are counted from Begin, or from the first event if Begin is zero.
 	Begin time.Time
+	// Origin names that moment in the legend, unless it is the beginning of the run.
+	Origin string
 
 	// From and To bound what is drawn; To 0 stands for the end.
 	From, To time.Duration
@@ -54,6 +55,7 @@ const stepsMost = 3
 type Timeline struct {
 	lock   string
 	begin  time.Time
+	origin string // names begin
 	path   *story.Path
 	peers  []algo.PeerName // a column each
 	traces int             // how many of the peers have a trace; the others are named in messages

@@ -11,7 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/trace"
 )
 
-// ms writes a moment in milliseconds since the beginning of the run.
+// ms writes a moment in milliseconds since the origin.
 func (s *sheet) ms(at time.Time) string {
 	return strconv.FormatFloat(milli(at.Sub(s.begin)), 'f', s.decimals, 64)
 }
@@ -72,8 +72,8 @@ func (t *Timeline) entries(from, to int) []marked {
 func (s *sheet) describe(from, to int) string {
 	const most = 20
 	var b strings.Builder
-	fmt.Fprintf(&b, "Space-time diagram: a lifeline for each of %s (%s); time runs downwards, from %s ms to %s ms since the beginning.",
-		wording.Count(len(s.peers), "peer"), s.names(), s.ms(s.rows[from].at), s.ms(s.rows[to-1].until))
+	fmt.Fprintf(&b, "Space-time diagram: a lifeline for each of %s (%s); time runs downwards, from %s ms to %s ms since %s.",
+		wording.Count(len(s.peers), "peer"), s.names(), s.ms(s.rows[from].at), s.ms(s.rows[to-1].until), s.origin)
 	entries := s.entries(from, to)
 	for i, e := range entries {
 		if i == most {

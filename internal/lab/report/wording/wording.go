@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/conchlock/conch/internal/trace"
 )
 
 // Count writes a number of things: "1 peer", "3 peers", "3 entries".
@@ -46,3 +48,12 @@ func Cut(text string, most int) string {
 
 // Milliseconds writes "1.25 ms".
 func Milliseconds(d time.Duration) string { return fmt.Sprintf("%.2f ms", d.Seconds()*1000) }
+
+// Reason returns the text that adds a reason to the phrase of an event. The reason of a crash
+// continues the phrase, as in "was killed by the demo".
+func Reason(kind trace.Kind, reason string) string {
+	if kind == trace.Crash {
+		return " " + reason
+	}
+	return ": " + reason
+}

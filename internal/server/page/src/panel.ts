@@ -69,8 +69,8 @@ function costs(f: Frame, cost?: Cost): string[] {
     lines.push(`In theory: ${round(cost.lightMean)} for each entry. That is ${cost.light}, for N peers.`);
   } else if (cost?.light) {
     lines.push(
-      `In theory, if nobody else wants the lock: ${round(cost.lightMean)} on average (${cost.light}).`,
-      `If everybody wants it: ${round(cost.heavyMean)} (${cost.heavy}).`,
+      `In theory: about ${round(cost.lightMean)} messages for each entry, if nobody else wants the lock.`,
+      `If everybody wants it: about ${round(cost.heavyMean)}.`,
     );
   }
   return lines;
