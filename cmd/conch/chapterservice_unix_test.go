@@ -176,7 +176,7 @@ func TestChaptersSeeing(t *testing.T) {
 	keepConsoles(t, "../../docs/troubleshooting.md", 3, shellWithConch(t, "CONCH_ADDR="+addr))
 }
 
-// And in docs/jobs.md and docs/leaders.md.
+// And in docs/jobs.md, docs/schedulers.md and docs/leaders.md.
 func TestChaptersJobs(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -184,7 +184,8 @@ func TestChaptersJobs(t *testing.T) {
 	t.Parallel()
 	shell := shellAtB(t)
 	shell("cd ../..")
-	keepConsoles(t, "../../docs/jobs.md", 5, shell)
+	keepConsoles(t, "../../docs/jobs.md", 2, shell)
+	keepConsoles(t, "../../docs/schedulers.md", 1, shell)
 	keepConsoles(t, "../../docs/leaders.md", 1, shell)
 }
 

@@ -77,12 +77,14 @@ func hasFlag(cmd *cobra.Command, name string) bool {
 // The lines that readers copy into cron and systemd also work on a bad day.
 func TestDocsJobsAreSafe(t *testing.T) {
 	t.Parallel()
+	const watchedJob = `# conch: .* --max-time .*\n *0 3 .*\n *# conch: --everywhere\n.* conch alerts `
 	for _, c := range []struct{ page, want, otherwise string }{
-		{"README.md", `(?m)^0 3 .* --max-time `, "a run that hangs blocks all later ones"},
-		{"docs/tutorial.md", `(?m)^MAILTO=.*\n0 3 .* --max-time `, "the job may hang, or its output goes to nobody"},
-		{"docs/tutorial.md", `(?m)^0 3 .* --lease `, "a short outage ends the run"},
+		{"README.md", watchedJob, "the job may hang, or fail without a message"},
+		{"docs/tutorial.md", watchedJob, "the job may hang, or fail without a message"},
+		{"docs/jobs.md", watchedJob, "the job may hang, or fail without a message"},
+		{"docs/schedulers.md", `(?m)^0 3 \* \* \*  conch .* --lease .* --max-time `, "a short outage ends the run, or a hung run blocks all later ones"},
 		{"packaging/kubernetes-invitation/cronjob.yaml", `"--lease"`, "a short outage ends the run"},
-		{"docs/jobs.md", `(?m)^After=conch\.service\n[^#]*^ExecStart=.* --wait `, "the timer fires at boot before the peer is up"},
+		{"docs/schedulers.md", `(?m)^After=conch\.service\n[^#]*^ExecStart=.* --wait `, "the timer fires at boot before the peer is up"},
 	} {
 		text, err := os.ReadFile("../../" + c.page)
 		if err != nil {

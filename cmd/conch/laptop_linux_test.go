@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/testkit/child"
@@ -43,16 +42,18 @@ func commandsUnder(t *testing.T, page, heading string, want int) []string {
 func TestLaptopGetsTheMessageOfTheREADME(t *testing.T) {
 	m := newLaptop(t)
 	page, err := os.ReadFile("../../README.md")
-	shown := regexp.MustCompile(`(?s)\* +(conch lock [^\n]*) -- .*\nNEW: (.*? COMMAND)`).FindStringSubmatch(string(page))
+	shown := regexp.MustCompile("(?s)\n(CRON_TZ=[^`]*).*?\n(conch cron [^\n]*).*\nNEW: (.*?) …").FindStringSubmatch(string(page))
 	if shown == nil {
-		t.Fatalf("the README lacks the job or its message: %v", err)
+		t.Fatalf("the README lacks the crontab, its command or its message: %v", err)
 	}
 	m.peer("init --local")
-	farOff := fmt.Sprintf("'0 %d ", (time.Now().UTC().Hour()+12)%24) // The period must not end during the test.
-	job := strings.NewReplacer("'0 3 ", farOff, "--retry-after 2m", "--retry-after 1ms").Replace(shown[1])
-	m.run(2, job+` -c 'echo "FATAL: password authentication failed" >&2; exit 2'`)
-	// conch alerts sends the same line, but first waits to see whether the problem lasts.
-	m.says(exit.False, "conch jobs --check", strings.Split(strings.ReplaceAll(shown[2], "\n", " "), "03:04 CET")...)
+	soon := strings.NewReplacer("0 3 * * *", "* * * * *", "*/5", "*", "'mail -s Conch ops@example.org'", "'cat >>mail' --for 0s", "conch alerts", "while conch jobs --check; do sleep 1; done; conch alerts")
+	m.run(0, "cat >crontab <<'END'\n"+soon.Replace(shown[1])+"END")
+	m.run(0, `echo 'echo "FATAL: password authentication failed" >&2; exit 2' >report.sh; chmod +x report.sh`)
+	m.start("exec " + shown[2]) // Only the runner's PATH leads the alerts line to conch.
+	m.await("conch jobs | grep shop/report")
+	m.await("test -s mail")
+	m.says(0, "cat mail", strings.Split(strings.ReplaceAll(shown[3], "\n", " "), "03:00 CET")...)
 }
 
 func TestLaptopHandsInTheAssignment(t *testing.T) {

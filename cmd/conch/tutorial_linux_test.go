@@ -25,11 +25,6 @@ func afternoonZone() string {
 	return fmt.Sprintf("Etc/GMT%+d", (time.Now().UTC().Hour()+21)%24-12) // The sign of these names is reversed.
 }
 
-// inZone puts a command, and the machine that runs the command, into one time zone, as the tutorial asks.
-func (p tutorial) inZone(command string) string {
-	return "TZ=" + p.zone + " " + strings.ReplaceAll(command, "Europe/Berlin", p.zone)
-}
-
 // block returns the commands that are marked with a name, as a user without the package runs them.
 func (p tutorial) block(name string) string {
 	p.t.Helper()
@@ -37,7 +32,7 @@ func (p tutorial) block(name string) string {
 	if found == nil {
 		p.t.Fatalf("the tutorial has no block %s", name)
 	}
-	return strings.ReplaceAll(found[1], "sudo ", "")
+	return strings.NewReplacer("sudo ", "", "/etc/conch/cron/", "./", "$USER", "shop", "Europe/Berlin", p.zone).Replace(found[1])
 }
 
 // cronJobs returns the commands in a block of crontab lines.
@@ -73,6 +68,37 @@ func (p tutorial) followFirstPart(m *machine) {
 	peer.Exits(0)
 }
 
+// followJob follows the steps from the crontab to its change. The machines share a home directory.
+func (p tutorial) followJob(web1, web2 *machine, alerts string) {
+	p.t.Helper()
+	web1.run(0, p.block("script"))
+	web1.says(0, strings.Replace(p.block("crontab"), "mail -s", "true -s", 1), "shop/report") // No mail may leave.
+	for _, m := range []*machine{web1, web2} {
+		m.start("exec conch cron shop ./shop")
+	}
+	web2.await(p.block("jobs") + " | grep shop/report")
+	if said := web2.run(0, alerts); said != "" {
+		p.t.Errorf("a new crontab causes a message:\n%s", said)
+	}
+
+	job := p.block("job")
+	web1.run(1, job)
+	p.shows("job", web2.run(0, alerts))
+	p.shows("runs", web2.run(0, p.block("runs")))
+	web1.run(0, p.block("repair"))
+	p.shows("repair", web1.run(0, job))
+	web2.says(exit.OK, alerts, "OVER: job shop/report")
+	quoted := regexp.MustCompile("says that the job is `([^`]+)`").FindStringSubmatch(p.text)
+	if said := web2.run(0, job); quoted == nil || !strings.Contains(said, quoted[1]) {
+		p.t.Errorf("the tutorial says %q, but the command prints:\n%s", quoted, said)
+	}
+
+	web1.run(0, p.block("edit"))
+	web2.await(p.block("jobs") + " | grep -F '0 4 * * *'")
+	web2.says(0, p.block("pause"), "is paused")
+	web2.run(0, "conch jobs resume shop/report")
+}
+
 // The tutorial works without the package, and prints what it says. TestMachine in packaging/release
 // follows it with the package.
 func TestTutorial(t *testing.T) {
@@ -103,36 +129,16 @@ func TestTutorial(t *testing.T) {
 	}
 	page.shows("status", web2.run(0, page.block("status")))
 
-	web1.run(0, page.block("script"))
-	job := page.inZone(page.block("job"))
-	web1.run(1, job)
-	page.shows("runs", web2.run(0, page.block("runs")))
-	web1.run(0, page.block("repair"))
-	page.shows("repair", web1.run(0, job))
-	quoted := regexp.MustCompile("In a terminal, it says [^`]*`([^`]+)`").FindStringSubmatch(page.text)
-	if said := web2.run(0, `script -qefc "`+job+`" /dev/null`); quoted == nil || !strings.Contains(said, quoted[1]) {
-		t.Errorf("the tutorial says %q, but a terminal shows:\n%s", quoted, said)
-	}
-	alerts := strings.Replace(page.cronJobs("alerts")[0], "mail -s Conch ops@example.org", "cat", 1) + " --for 0s"
-	for _, line := range []string{job, page.inZone(page.cronJobs("nightly")[0]), alerts} {
-		if said := web2.run(0, line); said != "" {
-			t.Errorf("%s printed:\n%s", line, said)
-		}
-	}
-	web3.says(0, page.block("jobs"), "nightly-report")
-
-	web1.run(1, page.block("test"))
-	page.shows("test", web2.run(0, alerts))
-	web1.run(0, page.block("forget"))
-	web2.says(exit.OK, alerts, "OVER: job test")
+	alerts := strings.Replace(page.cronJobs("crontab")[1], "mail -s Conch ops@example.org", "cat", 1) + " --for 0s"
+	page.followJob(web1, web2, alerts)
 
 	stop(t, third)
 	web1.await("! conch status --check")
 	web1.says(exit.OK, alerts, "NEW: voter web3 is down")
 	web3.says(exit.OK, alerts, "web3 cannot use the cluster")
 	page.shows("stop", web1.run(0, page.block("status")))
-	web1.run(1, "conch jobs forget nightly-report >/dev/null; echo 'exit 1' >>report.sh; "+job)
-	web2.says(exit.OK, alerts, "NEW: nightly-report failed on web1")
+	web1.run(1, "echo 'exit 1' >>report.sh; "+page.block("job")+" --force")
+	web2.says(exit.OK, alerts, "NEW: shop/report failed on web1")
 	web3.peer("peer")
 	web1.awaitStatus(healthy)
 }

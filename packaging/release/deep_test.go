@@ -65,18 +65,21 @@ func TestMachine(t *testing.T) {
 }
 
 // manualSteps returns the commands of the manual as files for the machine: the blocks that are
-// marked with a name, the README's line for a crontab, and the page with the table of changes.
+// marked with a name, the line for the system's cron, and the page with the table of changes.
 func manualSteps(t *testing.T, source string) map[string]string {
 	t.Helper()
 	steps := map[string]string{
-		"manual/crontab": regexp.MustCompile(`(?m)^0 3 \* \* \* +conch lock .*\n`).FindString(read(t, source, "README.md")),
-		"manual/voters":  read(t, source, "docs/without-init.md"),
+		"manual/line":   regexp.MustCompile(`(?m)^0 3 \* \* \* +conch lock .*\n`).FindString(read(t, source, "docs/schedulers.md")),
+		"manual/voters": read(t, source, "docs/without-init.md"),
 	}
 	marked := regexp.MustCompile("(?s)<!-- machine: (\\w+) -->\n```\\w*\n(.*?)```")
 	for _, page := range []string{"tutorial", "deploy", "security", "without-init", "certificates"} {
 		for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/"+page+".md"), -1) {
 			steps["manual/"+block[1]] = block[2]
 		}
+	}
+	for step, version := range map[string]string{"manual/install": "1.2.3", "manual/upgrade": "1.2.4"} {
+		steps[step] = strings.ReplaceAll(steps[step], "VERSION", version)
 	}
 	return steps
 }

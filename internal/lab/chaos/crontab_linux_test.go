@@ -25,7 +25,7 @@ flock -n 9 || echo overlaps
 sleep "$WORK_TIME" && echo ends
 `
 
-// cronSite has three machines from conch init and conch join, with the README's crontab line for many jobs.
+// cronSite has three machines from conch init and conch join, with the manual's crontab line for many jobs.
 type cronSite struct {
 	*ground
 	t      *testing.T
@@ -71,15 +71,15 @@ func runCrontab(t *testing.T, jobs, minutes int) {
 	s.judgePeriods()
 }
 
-// crontabLine returns the README's command, for the job $JOB and for every minute.
+// crontabLine returns the manual's command for other schedulers, for the job $JOB, for every minute
+// and with three attempts.
 func crontabLine(t *testing.T) string {
-	readme, err := os.ReadFile("../../../README.md")
-	m := regexp.MustCompile(`(?m)^(\d+ \d+ \* \* \*) +conch lock \S+ (.*) -- \S+$`).FindStringSubmatch(string(readme))
+	page, err := os.ReadFile("../../../docs/schedulers.md")
+	m := regexp.MustCompile(`(?m)^(\d+ \d+ \* \* \*) +conch lock \S+ (.*) -- \S+$`).FindStringSubmatch(string(page))
 	if m == nil {
-		t.Fatalf("the README has no crontab line: %v", err)
+		t.Fatalf("the manual has no crontab line: %v", err)
 	}
-	everyMinute := strings.NewReplacer(m[1], "* * * * *", "--retry-after 2m", "--retry-after 2s")
-	return "conch lock $JOB " + everyMinute.Replace(m[2]) + " -- ./report.sh"
+	return "conch lock $JOB " + strings.Replace(m[2], m[1], "* * * * *", 1) + " --attempts 3 --retry-after 2s -- ./report.sh"
 }
 
 func newCronSite(t *testing.T) *cronSite {

@@ -29,9 +29,9 @@ other() { ok "systemd-run --quiet --unit peer-$1 -p Type=notify conch peer --con
 others() { other b others.toml "$@"; other c others.toml "$@"; }
 # change WORDS runs conch voters with words that the manual has, too.
 change() { ok "grep -qF '\`conch voters $1\`' /manual/voters; conch voters $1"; }
-# readme_job USER LOCK [EDIT] has cron start the README's job twice, and wants one run. EDIT is for sed.
-readme_job() {
-	ok "sed 's/^0 3 /* * /; s/nightly-report/$2/; s,\$, >>/tmp/cron 2>\&1; echo exit \$? >>/tmp/cron,; $3' /manual/crontab | crontab -u $1 -; crontab -u $1 -l"
+# cron_job USER LOCK [EDIT] has cron start the manual's conch lock line twice, and wants one run. EDIT is for sed.
+cron_job() {
+	ok "sed 's/^0 3 /* * /; s/lock report/lock $2/; s,\$, >>/tmp/cron 2>\&1; echo exit \$? >>/tmp/cron,; $3' /manual/line | crontab -u $1 -; crontab -u $1 -l"
 	soon '[ "$(grep -c ^exit /tmp/cron)" -ge 2 ]'
 	ok "crontab -u $1 -r"
 	ok 'cat /tmp/cron; [ "$(grep ^exit /tmp/cron | uniq)" = "exit 0" ]'
@@ -85,22 +85,28 @@ not_local() {
 	said 'makes this machine a member'
 }
 not_local
-as_dora() { ok "HOME=/home/dora as dora bash -e /manual/$1"; }
+# The stand-in for sudo gives no rights, so root runs the blocks that have it.
+as_dora() { exits "${2:-0}" "USER=dora HOME=/home/dora as dora bash -e /manual/$1"; }
 as_dora script
-exits 1 'HOME=/home/dora as dora bash -e /manual/job'
+USER=dora manual crontab
+USER=dora manual runner
+soon 'conch jobs dora/report | grep dora/report'
+as_dora jobs
+as_dora job 1
 as_dora runs
 said 'cannot touch'
+ok 'HOME=/home/dora as dora conch alerts --for 0s -c cat'
+said 'NEW: dora/report failed on web1'
 as_dora repair
-ok "sed '/^MAILTO=/d; s/^0 3 /* * /; s,\$, >>/tmp/dora 2>\&1; echo exit \$? >>/tmp/dora,' /manual/nightly | crontab -u dora -"
-soon '[ "$(grep -c ^exit /tmp/dora)" -ge 2 ]'
-ok 'crontab -u dora -r; cat /tmp/dora; [ "$(grep ^exit /tmp/dora | uniq)" = "exit 0" ] && [ "$(grep -c "made on web1" /tmp/dora)" = 1 ]'
-as_dora jobs
-readme_job dora leased-report
-ok 'crontab -u dora /manual/alerts; crontab -u dora -r'
-exits 1 'as dora bash -e /manual/test'
-ok 'HOME=/home/dora as dora conch alerts --expect nightly-report --for 0s -c cat'
-said 'NEW: test failed on web1'
-as_dora forget
+as_dora job
+said 'made on web1'
+USER=dora manual edit
+soon 'conch jobs dora/report | grep -F "0 4 * * *"'
+ok "sed -i 's/^0 4 /* * /' /etc/conch/cron/dora"
+soon 'journalctl -u conch-cron@dora | grep "made on web1"'
+as_dora pause
+ok 'systemctl disable --now conch-cron@dora; rm /etc/conch/cron/dora'
+cron_job dora nightly-report
 web2='--addr unix:/home/bob/web2/conch.sock'
 manual stop
 soon "conch status $web2 | grep 'WARNING: voter web1 is down'"
@@ -190,7 +196,7 @@ exits 77 'as carol conch lock nightly-x -- true'
 soon 'grep user:carol /var/lib/conch/audit.log'
 
 echo "=== An ordinary user's cron job"
-readme_job anna nightly-report 's/ --lease 5m//' # The voters of this cluster are not managed.
+cron_job anna nightly-report 's/ --lease 5m//' # The voters of this cluster are not managed.
 
 echo '=== A user with a peer of her own'
 ok 'systemd-run --quiet --unit own --uid anna -p Type=notify conch peer --name own --peer own=127.0.0.1:7500'
