@@ -93,7 +93,7 @@ func (h *hold) resume(ctx context.Context, l *leg) {
 	c := h.c
 	answer, err := l.s.link().calls.Resume(ctx, &conchv1.ResumeRequest{
 		Session: l.s.id, Lock: h.lock, Ticket: h.ticket, Move: uint64(l.move), Share: shareOf(l.share),
-		AskedNs: int64(c.clock()), Label: h.label, Trace: h.trace, Leads: h.leads, Sequence: h.sequence.Load(),
+		AskedNs: int64(c.clock()), Label: h.label, Trace: h.trace, Leads: h.leads, Supervised: h.supervised, Sequence: h.sequence.Load(),
 	})
 	l.s.notice(err)
 	c.mu.Lock()

@@ -2,7 +2,6 @@ package metrics
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/text/labelparts"
 	"github.com/conchlock/conch/view"
 )
 
@@ -58,17 +58,14 @@ func reservationMetrics(v *view.View, limit int) (metrics []prometheus.Metric) {
 	return append(metrics, newGauge(reservedLeft, others, Other, ""))
 }
 
-// defaultLabel matches a label such as "deploy@web1 (process 4711, worker)", also after the name of an owner.
-var defaultLabel = regexp.MustCompile(`^(.*@\S+) \(process \d+(?:, (.*))?\)$`)
-
 // withoutProcess drops the process ID from a default label, so that each run does not make a new series.
 func withoutProcess(label string) string {
-	switch m := defaultLabel.FindStringSubmatch(label); {
-	case m == nil:
+	switch by, _ := labelparts.Of(label); {
+	case !by.Whole:
 		return label
-	case m[2] == "":
-		return m[1]
+	case by.Program == "":
+		return by.Who
 	default:
-		return m[1] + " (" + m[2] + ")"
+		return by.Who + " (" + by.Program + ")"
 	}
 }

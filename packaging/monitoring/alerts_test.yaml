@@ -291,6 +291,7 @@ tests:
     input_series:
       - {series: 'conch_ready{job="conch", instance="a"}', values: 1x90}
       - {series: 'conch_job_last_missed_timestamp_seconds{job="conch", instance="a", lock="sync"}', values: 0x4 240x85}
+      - {series: 'conch_job_last_missed_timestamp_seconds{job="conch", instance="a", lock="shop/crontab-check"}', values: 0x4 240x85}
       - {series: 'conch_job_last_missed_timestamp_seconds{job="conch", instance="a", lock="report"}', values: 1x90}
     promql_expr_test:
       - expr: *firing

@@ -32,7 +32,7 @@ func Prune() *cobra.Command {
 		Short: "Remove the notes or old job records of many locks",
 		Long: "Remove the notes, or the records of jobs that have not run for some time, of all locks whose\n" +
 			"names begin with PREFIX. A job without its record runs again, even for a key that it has\n" +
-			"done. Paused jobs stay.\n\n" +
+			"done. Paused jobs stay, and so do jobs that have entered or left a crontab within that time.\n\n" +
 			"A lock that was released while a voter was down can leave an empty record of about 100 bytes.\n" +
 			"--released removes only those, and needs all voters. Their room is free a few TTLs later.\n\n" +
 			"The command shows how many match, and asks. Without a terminal it needs --yes. It takes each\n" +

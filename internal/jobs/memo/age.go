@@ -7,7 +7,8 @@ import (
 )
 
 // Idle reports whether the lock has the remains of a job that is not paused, and has neither begun nor
-// ended a run within some time. The remains may be just a pause that is over.
+// ended a run within some time. The remains may be just a pause that is over. A line that has
+// entered or left its crontab within that time is not idle either.
 func (m *Memo) Idle(now time.Time, length time.Duration) bool {
 	k := &m.kept
 	if m.pause(now) != nil || !m.IsJob() && k.GetPause() == nil {
@@ -19,8 +20,11 @@ func (m *Memo) Idle(now time.Time, length time.Duration) bool {
 			return false
 		}
 	}
+	if c := k.GetCrontab(); c != nil && recent(c.GetSince().AsTime(), 0) {
+		return false
+	}
 	// Forgotten runs and counts of attempts have no dates, so they alone do not tell the age of a record.
-	onlyCounts := m.IsJob() && k.GetBegun() == nil && k.GetFailed() == nil
+	onlyCounts := m.hasRuns() && k.GetBegun() == nil && k.GetFailed() == nil
 	return length == 0 || len(k.GetRuns()) > 0 || k.GetForgotten() == nil && !onlyCounts
 }
 

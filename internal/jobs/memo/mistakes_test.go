@@ -36,6 +36,8 @@ func TestMistakes(t *testing.T) {
 		{"a paused job runs", "Pause", "Memo.judge", "case pause != nil:", "case pause != nil && v.Done != \"\":"},
 		{"a restore lowers a count", "Restore", "Memo.restoreLimit", "max(own.GetUsed(), c.GetUsed())", "c.GetUsed()"},
 		{"the count of an earlier release is for no zone", "Attempts", "sameCount", `a.GetKey() == "" || `, ""},
+		{"a restore replaces a newer declaration", "RestoreOfALine", "Memo.Restore", "k.GetCrontab(), s.GetCrontab()", "s.GetCrontab(), k.GetCrontab()"},
+		{"a new schedule counts for earlier times", "NewScheduleCounts", "Memo.SetSchedule", "if changes {", "if changes && false {"},
 		{"a restore drops a pause", "Restore", "Memo.restorePauses", "m.kept.Pause = p", ""},
 		{"an early start counts for the previous time", "EarlyStart", "../period/Schedule.For", "t = t.Add(Early)", ""},
 		{"a success keeps the output", "DetailsOfFailuresAge", "Memo.ageFailures", `= "",`, "= latest.GetOutput(),"},

@@ -41,3 +41,23 @@ func TestNextRunEndsTheAlarmOfAnOldSchedule(t *testing.T) {
 	l.try(following(l.cron("0 3 * * 1", "")), hours(75), 0)
 	l.explain(hours(200), view.JobOK, "")
 }
+
+// A job succeeds at 03:00. A start then records a new schedule, but has no success.
+func TestNewScheduleCountsFromWhenItWasRecorded(t *testing.T) {
+	for _, paused := range []bool{false, true} {
+		l := newLock(t)
+		l.try(following(l.cron("0 3 * * *", "")), hours(3), 0)
+		if paused {
+			l.Pause(hours(9.5), time.Hour, "alice", "")
+		}
+		l.try(following(l.cron("0 1 * * *", "")), hours(10), 2)
+		l.expect(hours(11), "overdue false, due Sat 02:00, next Sat 01:00, missed 0")
+		if runs, _ := l.History(new(l.job(hours(11))), hours(11)); runs[0].Result != view.RunSucceeded {
+			t.Errorf("the history begins with %+v", runs[0])
+		}
+		l.expect(hours(26), "overdue true, due Sat 02:00, next Sun 01:00, missed 1 until Sat 01:00")
+
+		l.try(following(l.cron("0 5 * * *", "")), hours(29.01), 2) // The time of a punctual start counts.
+		l.expect(hours(30), "overdue true, due Sat 06:00, next Sun 05:00, missed 1 until Sat 05:00")
+	}
+}

@@ -2,8 +2,8 @@ package memo
 
 import (
 	"fmt"
-	"regexp"
-	"strings"
+
+	"github.com/conchlock/conch/internal/text/labelparts"
 )
 
 // twinWarnings warns a skipped start if its own machine has just done the run as another user, or by
@@ -20,8 +20,7 @@ func (m *Memo) twinWarnings(s Start) []string {
 	}
 	// A run that began long after this start may be an operator's rerun.
 	justDone := started.After(done.At.Add(-ClockTolerance)) && started.Before(done.At.Add(done.Took+ClockTolerance))
-	a, b := installation(own.By), installation(done.By)
-	differs := !strings.HasPrefix(a, b) && !strings.HasPrefix(b, a) // Labels may be cut at different places.
+	differs := otherInstallation(own.By, done.By)
 	warned := !sameProgram(own.Program, done.Program)
 	if isTwin := justDone && differs; !isTwin || warned {
 		return nil
@@ -30,11 +29,9 @@ func (m *Memo) twinWarnings(s Start) []string {
 		"If that is a different job, give each job a name of its own, such as shop/cleanup and blog/cleanup", done.By, runName(done.Key))}
 }
 
-// installation returns the user and the program's path in a default label, or "" for other labels.
-func installation(label string) string {
-	parts := regexp.MustCompile(`(\S+@)\S+ \(process \d*([^)]*\)?)`).FindStringSubmatch(label)
-	if parts == nil {
-		return ""
-	}
-	return parts[1] + parts[2]
+// otherInstallation reports whether two default labels differ in the user or in the program's path.
+func otherInstallation(one, other string) bool {
+	a, okA := labelparts.Of(one)
+	b, okB := labelparts.Of(other)
+	return okA && okB && (a.User != b.User || !a.MayName(b.Program) && !b.MayName(a.Program))
 }

@@ -63,7 +63,7 @@ func decodeResume(r *conchv1.ResumeRequest, cluster string) (session.Request, er
 	}
 	return session.Request{
 		Lock: lock, Spelling: r.GetLock(), Asked: r.GetAskedNs(),
-		Options: locker.Request{Share: share, Label: label, Trace: r.GetTrace(), Leads: r.GetLeads()},
+		Options: locker.Request{Share: share, Label: label, Trace: r.GetTrace(), Leads: r.GetLeads(), Supervised: r.GetSupervised()},
 		Move:    t.move(r.GetMove(), share), Ticket: r.GetTicket(), Sequence: r.GetSequence(),
 	}, nil
 }

@@ -39,14 +39,38 @@ class Pause:
 
 
 @dataclass(frozen=True)
+class Crontab:
+    """Where `conch cron` has found the line of a job.
+
+    Attributes:
+        name: The name of the crontab.
+        file: Its path. In file and dir, a backslash and three octal digits stand for an unusual
+            byte, and a path that was too long for the record begins with ".../".
+        line: The number of the job's line.
+        dir: The working directory of `conch cron`.
+        retired: Whether the line has left the file.
+        active: The machine that starts the crontab's jobs now, or None if none is known.
+        idle: Whether certainly no machine starts them.
+    """
+
+    name: str
+    file: str
+    line: int
+    dir: str
+    retired: bool
+    active: str | None
+    idle: bool
+
+
+@dataclass(frozen=True)
 class Job:
     """How a job is doing. `Conch.history` lists its runs.
 
     Attributes:
         name: The name of its lock.
-        state: The first that applies of "paused", "hung", "failed", "overdue", "unknown", "running"
-            and "ok".
-        schedule: Such as "0 3 * * 1-5 in UTC", or "" if the job has none.
+        state: The first that applies of "paused", "retired", "hung", "failed", "overdue",
+            "unknown", "running" and "ok".
+        schedule: Such as "0 3 * * 1-5 in UTC", "" if the job has none, or "none" if it is retired.
         pause: The pause that is in force, or None.
         attempts: How many runs may begin for each key, or None if there is no limit.
         attempts_used: How many have begun for the key of the latest run, unless it has succeeded.
@@ -55,6 +79,7 @@ class Job:
         success: The latest run that has succeeded, or None.
         failure: The latest run that has failed, or None. A later run may have succeeded.
         reservation: The reservation of its lock, as during a run with a long lease, or None.
+        crontab: Its line, if `conch cron` starts the job or has retired it, or None.
     """
 
     name: str
@@ -69,6 +94,7 @@ class Job:
     success: Run | None = field(default=None, compare=False)
     failure: Run | None = field(default=None, compare=False)
     reservation: Reserved | None = field(default=None, compare=False)
+    crontab: Crontab | None = field(default=None, compare=False)
 
     @property
     def alarming(self) -> bool:
@@ -172,6 +198,19 @@ def _job(job: Message) -> Job:
         success=_history.success_of(job),
         failure=_history.failure_of(job),
         reservation=_history.reservation_of(job),
+        crontab=_crontab(job["crontab"]) if "crontab" in job else None,
+    )
+
+
+def _crontab(crontab: Message) -> Crontab:
+    return Crontab(
+        name=crontab.get("name", ""),
+        file=crontab.get("file", ""),
+        line=crontab.get("line", 0),
+        dir=crontab.get("dir", ""),
+        retired=crontab.get("retired", False),
+        active=crontab.get("active"),
+        idle=crontab.get("idle", False),
     )
 
 

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -183,4 +184,32 @@ func TestOutputOfFailedJob(t *testing.T) {
 	o.click("[data-job=customers]")
 	o.wait(fmt.Sprintf(`document.querySelector("#job pre")?.textContent == %q && !document.querySelector("#markup")`, output))
 	o.fits("history-output")
+}
+
+// The page lists the lines of a crontab before they run, and its command for a rerun works with an odd path.
+func TestCrontab(t *testing.T) {
+	t.Parallel()
+	o := withPast(t, 8)
+	file, daily := filepath.Join(o.dir, "it's <b>"), fmt.Sprintf("0 %d * * * ", time.Now().UTC().Add(-3*time.Hour).Hour())
+	write := func(text string) { o.shell(`printf %s "$2" >new && mv new "$1"`, file, text) }
+	lines := "CRON_TZ=UTC\nHOME=" + o.dir + "\n# conch: report\n" + daily + "ls mended\n" + daily + "./sync\n"
+	write(lines + "# conch: former\n" + daily + "true\n")
+	o.background("cron", "shop", file, "--addr", "unix:"+filepath.Join(o.dir, "web2"))
+	o.says("#crontabs", "it's <b>) is active on ")
+	o.shell(`! conch cron shop "$1" --rerun report && conch cron shop "$1" --rerun former && touch mended`, file)
+	o.says("#jobs", "it's <b>:4")
+	o.says("#jobs", "conch ask shop/crontab")
+	write(lines)
+	o.says("#states", "1 retired")
+	o.wait(`!document.querySelector('[data-job="shop/former"]')`)
+	o.fits("crontab")
+	o.click(`[data-filter="is:retired"]`)
+	o.lists("jobs", "shop/former")
+
+	o.follow("job/shop%2Freport")
+	o.says("#job", file+":4")
+	o.fits("crontab-job")
+	o.obey("--rerun")
+	o.says("#runs tbody tr", "succeeded")
+	o.shell(`conch jobs forget shop/report "$(conch jobs shop/report --runs | awk '/succeeded/ {print $1}')" | grep 'does not repeat it.*--rerun shop/report'`)
 }

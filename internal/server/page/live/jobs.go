@@ -52,7 +52,7 @@ func jobsOf(s Source) question {
 		if err != nil {
 			list = view.Jobs{Incomplete: err.Error()}
 		}
-		n := News{Jobs: &list, Digests: make(map[string]Digest, len(list.Jobs))}
+		n := News{Jobs: &list, Crontabs: list.DescribeCrontabs(), Digests: make(map[string]Digest, len(list.Jobs))}
 		for _, j := range list.Jobs {
 			n.Digests[j.Name] = digest(j, list.At.Local())
 		}
@@ -69,7 +69,7 @@ func historyOf(s Source, job string) question {
 		n := News{History: &history}
 		if j := history.Job; j != nil {
 			d := digest(*j, history.At.Local())
-			if j.State != view.JobPaused { // Its advice covers that.
+			if j.State != view.JobPaused && j.State != view.JobRetired { // Nothing starts such a job.
 				d.Steps = append(d.Steps, j.StopEverywhere())
 			}
 			n.Digests = map[string]Digest{j.Name: d}

@@ -16,7 +16,7 @@ import { capital, count } from "./words.js";
 export class Overview {
   private readonly filter = get<HTMLInputElement>("#filter");
   private readonly redraw = (): void => this.update();
-  private readonly jobs = new Table("jobs", "No job has run with --schedule, --every or --once.", this.redraw);
+  private readonly jobs = new Table("jobs", "No job has run with conch cron, --schedule, --every or --once.", this.redraw);
   private readonly leaders = new Table("leaders", "Nobody leads, or wants to.", this.redraw);
   private readonly locks = new Table("locks", "No lock is held or waited for.", this.redraw);
   private readonly peers = new Table("members", "No peer has answered yet.", this.redraw);
@@ -73,8 +73,9 @@ export class Overview {
     const unknown = live.unknown && `Locks may be held that are not shown: ${live.unknown}.`;
     const incomplete = live.jobs?.incomplete ? `Jobs or runs may be missing: ${live.view?.blocked || live.jobs.incomplete}.` : capital(live.jobs?.warning ?? "");
     patch(get("#states"), h("p", { id: "states" }, ...stateFilters(live.jobs?.jobs ?? [], words)));
+    patch(get("#crontabs"), h("div", { id: "crontabs", class: "dim" }, ...live.crontabs.map((text: string): Node => h("p", {}, text))));
     const others = live.locks.filter((l: Lock): boolean => !isLead(l));
-    this.jobs.show(jobRows(live), words, live.jobs ? incomplete : "Loading");
+    this.jobs.show(jobRows(live, words.length > 0), words, live.jobs ? incomplete : "Loading");
     this.leaders.show(live.locks.filter(isLead).map((l: Lock): Row => leaderRow(l, live)), words, live.view ? unknown || unlisted : "Loading");
     this.locks.show(others.map((l: Lock): Row => lockRow(l, live)), words, live.view ? unknown || unlisted : "Loading");
     const alone = live.status?.links.length && live.status.links.every((l: Link): boolean => !l.up);

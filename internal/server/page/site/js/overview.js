@@ -12,7 +12,7 @@ import { capital, count } from "./words.js";
 export class Overview {
     filter = get("#filter");
     redraw = () => this.update();
-    jobs = new Table("jobs", "No job has run with --schedule, --every or --once.", this.redraw);
+    jobs = new Table("jobs", "No job has run with conch cron, --schedule, --every or --once.", this.redraw);
     leaders = new Table("leaders", "Nobody leads, or wants to.", this.redraw);
     locks = new Table("locks", "No lock is held or waited for.", this.redraw);
     peers = new Table("members", "No peer has answered yet.", this.redraw);
@@ -67,8 +67,9 @@ export class Overview {
         const unknown = live.unknown && `Locks may be held that are not shown: ${live.unknown}.`;
         const incomplete = live.jobs?.incomplete ? `Jobs or runs may be missing: ${live.view?.blocked || live.jobs.incomplete}.` : capital(live.jobs?.warning ?? "");
         patch(get("#states"), h("p", { id: "states" }, ...stateFilters(live.jobs?.jobs ?? [], words)));
+        patch(get("#crontabs"), h("div", { id: "crontabs", class: "dim" }, ...live.crontabs.map((text) => h("p", {}, text))));
         const others = live.locks.filter((l) => !isLead(l));
-        this.jobs.show(jobRows(live), words, live.jobs ? incomplete : "Loading");
+        this.jobs.show(jobRows(live, words.length > 0), words, live.jobs ? incomplete : "Loading");
         this.leaders.show(live.locks.filter(isLead).map((l) => leaderRow(l, live)), words, live.view ? unknown || unlisted : "Loading");
         this.locks.show(others.map((l) => lockRow(l, live)), words, live.view ? unknown || unlisted : "Loading");
         const alone = live.status?.links.length && live.status.links.every((l) => !l.up);
