@@ -54,6 +54,23 @@ func TestLaptopGetsTheMessageOfTheREADME(t *testing.T) {
 	m.await("conch jobs | grep shop/report")
 	m.await("test -s mail")
 	m.says(0, "cat mail", strings.Split(strings.ReplaceAll(shown[3], "\n", " "), "03:00 CET")...)
+	showsRuns(t, m)
+}
+
+// showsRuns wants the failure of the README's job to be listed as docs/jobs.md shows it.
+func showsRuns(t *testing.T, m *machine) {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/jobs.md")
+	shown := regexp.MustCompile(`\$ (conch jobs \S+ --runs)\n([^…]+)…`).FindStringSubmatch(string(page))
+	if shown == nil {
+		t.Fatalf("the page does not list a job's runs: %v", err)
+	}
+	said, key := m.run(0, shown[1]), regexp.MustCompile(`^\S+/cron`)
+	for line := range strings.Lines(shown[2]) {
+		if !strings.Contains(masked(said), masked(key.ReplaceAllString(line, "/cron"))) {
+			t.Errorf("the page shows %q, but the output is:\n%s", line, said)
+		}
+	}
 }
 
 func TestLaptopHandsInTheAssignment(t *testing.T) {
