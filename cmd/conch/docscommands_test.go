@@ -54,6 +54,7 @@ func wrongCommand(words []string) string {
 	if err != nil || cmd == root {
 		return "there is no such command"
 	}
+	quoted := false // The flags inside quotes belong to another program.
 	for i, word := range rest {
 		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
 		name = strings.TrimRight(name, ".,:)'\"")
@@ -62,11 +63,27 @@ func wrongCommand(words []string) string {
 			return ""
 		case word == "'conch": // the script of -c
 			return wrongCommand(rest[i+1:])
+		case quoted || strings.HasPrefix(word, "'"):
+			quoted = quoted != (strings.Count(word, "'")%2 == 1)
 		case strings.HasPrefix(word, "--") && !hasFlag(cmd, name), strings.HasPrefix(word, "-") && len(name) == 1 && cmd.Flags().ShorthandLookup(name) == nil:
 			return "there is no flag " + word
 		}
 	}
 	return ""
+}
+
+func TestDocsCommandsWithQuotes(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"alerts -c 'mail -s Conch' --for 0s": "",
+		"alerts -c 'mail -s Conch' --fro 0s": "there is no flag --fro",
+		"alerts -c 'cat' --fro 0s":           "there is no flag --fro",
+		"lock x -c 'conch jobs --fro'":       "there is no flag --fro'",
+	} {
+		if got := wrongCommand(strings.Fields(line)); got != want {
+			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
+	}
 }
 
 func hasFlag(cmd *cobra.Command, name string) bool {
