@@ -10,6 +10,7 @@ from peers import LONG, until
 from proxy import lose_call
 
 import conch
+from conch import _habits
 
 
 def view(cluster, at):
@@ -43,6 +44,33 @@ def test_a_leader_that_loses_the_lead_is_a_candidate_again(cluster, one, name):
         return len(tokens)
 
     assert one.lead(name, work) == 3
+
+
+def test_only_a_function_that_outlasts_its_lead_gets_a_warning(
+    cluster, one, name, caplog, monkeypatch
+):
+    monkeypatch.setattr(_habits, "STOP_TIME", 2)
+    rounds = []
+
+    def work(hold):
+        rounds.append(hold.lock)
+        if rounds.count(hold.lock) == 1:
+            cluster.run("unlock", "--force", hold.lock, "--reason", "next")
+            hold.wait(LONG)
+            if not hold.lock.endswith("/stops"):
+                until(lambda: f"{hold.lock!r}: the lead is lost" in caplog.text)
+
+    async def blocks(hold):
+        work(hold)
+
+    async def main():
+        async with conch.AsyncConch(cluster.addr["a"]) as client:
+            await client.lead(name + "/async", blocks)
+
+    one.lead(name + "/stops", work)
+    one.lead(name, work)
+    asyncio.run(main())
+    assert caplog.text.count("the lead is lost") == 2
 
 
 def test_the_loss_of_another_lock_ends_lead(one, name):
