@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 
 func program() *cobra.Command {
 	root := &cobra.Command{Use: "conch"}
-	root.AddCommand(Command(), ask.Jobs(), lock.Lock(), peer.Command())
+	root.AddCommand(Command(), ask.Jobs(), lock.Lock(), lock.Lead(), peer.Command())
 	return root
 }
 
@@ -85,6 +85,20 @@ func TestCommand(t *testing.T) {
 	alerts(exit.OK, "NEW: .* cannot use the cluster.*", "-c", self("cat"))
 	alerts(exit.OK, "", "-c", self("cat"))
 	alerts(exit.Misused, "NEW: .* cannot use the cluster.*vanished(?s:.*)", "-c", self("cat"), "--credential-file", "vanished")
+}
+
+func TestCrashingServiceIsReported(t *testing.T) {
+	longtest.Skip(t)
+	_, addr := conchtest.Alone(t)
+	for name, c := range map[string]struct{ line, cause string }{"crash": {"exit 3", "exit code 3"}, "daemon": {"exit 0", "foreground"}} {
+		conchtest.Start(t, addr, "lead", name, "-c", c.line).Await(c.cause)
+		conchtest.Wait(t, "the message about "+name, func() bool {
+			p := conchtest.Start(t, addr, "alerts", "--for", "0s", "-c", self("cat"))
+			p.Exits(exit.OK)
+			return strings.Contains(p.Printed(), name+" keep failing") && strings.Contains(p.Printed(), c.cause)
+		})
+	}
+	conchtest.Start(t, addr, "jobs", "--check").Exits(exit.OK)
 }
 
 func TestHangingCommandIsEnded(t *testing.T) {

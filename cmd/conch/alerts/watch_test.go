@@ -24,6 +24,7 @@ type site struct {
 	*conchtest.Cluster
 	t       *testing.T
 	home    string
+	expect  []string
 	mailers map[string]func() error // by machine, for those that misbehave
 }
 
@@ -39,6 +40,7 @@ func inSite(t *testing.T, test func(s *site)) {
 func (s *site) start(name string) string {
 	var failure error
 	w := &watcher{
+		scope:  scope{expect: s.expect},
 		client: s.Client(name), lock: "alerts", who: name, warn: s.t.Logf,
 		marker: marker{filepath.Join(s.home, "nonexistent", name), filepath.Join(s.home, name)},
 		pause:  func(context.Context) { time.Sleep(pauseTime) },

@@ -24,6 +24,18 @@ func TestFailedJobSaysWhy(t *testing.T) {
 		step{"jobs --check", exit.False, "failed", `(exit code 3: the command said "no paper")`},
 		step{"jobs x --runs", exit.OK, "on web2, ends with:\n  | no paper\n", ""},
 		step{"jobs x --runs --json", exit.OK, `"output": "no paper"`, ""},
+		step{"lock x --once 1 --keep-output -c -- echo no paper >/dev/null; exit 3", 3, "", ""},
+		step{"jobs --check", exit.False, "failed", "its output was redirected"},
+	)
+}
+
+func TestDoubtfulLinesKeepExitCode(t *testing.T) {
+	t.Parallel()
+	follow(t,
+		step{"lock x --once 1 -- test -d /", exit.OK, "", "outside the lock"},
+		step{"lock x -- test -d /", exit.OK, "", ""},
+		step{"lock x -- MODE=live true", 127, "", useShell},
+		step{"lock y --every 1h --attempts 2 --retry-after 1h -- true", exit.OK, "", "no second attempt"},
 	)
 }
 

@@ -75,6 +75,17 @@ func TestOutputLeavesDataAlone(t *testing.T) {
 	})
 }
 
+// Node.js makes the pipe non-blocking, as dd does here.
+func TestOutputTakesBurst(t *testing.T) {
+	t.Parallel()
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		p := keepingOutput(t, at, "2>&1", "dd if=/dev/zero bs=900000 count=1 oflag=nonblock status=none")
+		if code := p.Wait(); code != 0 || len(p.Out.String()) != 900000 {
+			t.Errorf("exit code %d, %d bytes", code, len(p.Out.String()))
+		}
+	})
+}
+
 func TestOutputToFullDisk(t *testing.T) {
 	t.Parallel()
 	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
