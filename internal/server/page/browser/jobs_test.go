@@ -192,9 +192,14 @@ func TestCrontab(t *testing.T) {
 	o := withPast(t, 8)
 	file, daily := filepath.Join(o.dir, "it's <b>"), fmt.Sprintf("0 %d * * * ", time.Now().UTC().Add(-3*time.Hour).Hour())
 	write := func(text string) { o.shell(`printf %s "$2" >new && mv new "$1"`, file, text) }
-	lines := "CRON_TZ=UTC\nHOME=" + o.dir + "\n# conch: report\n" + daily + "ls mended\n" + daily + "./sync\n"
+	lines := "CRON_TZ=UTC\n# conch: report\n" + daily + "ls mended\n" + daily + "./sync\n"
 	write(lines + "# conch: former\n" + daily + "true\n")
-	o.background("cron", "shop", file, "--addr", "unix:"+filepath.Join(o.dir, "web2"))
+	runner := exec.CommandContext(t.Context(), conch, "cron", "shop", file)
+	runner.Dir, runner.Env = o.dir, append(os.Environ(), "CONCH_ADDR=unix:"+filepath.Join(o.dir, "web2"))
+	if err := runner.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = runner.Wait() }) // It was killed.
 	o.says("#crontabs", "it's <b>) is active on ")
 	o.shell(`! conch cron shop "$1" --rerun report && conch cron shop "$1" --rerun former && touch mended`, file)
 	o.says("#jobs", "it's <b>:4")
