@@ -7,19 +7,25 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/view"
 )
 
 // failBegin leaves a Begin that has failed on the disk of a alone, and a down.
-func (c cluster) failBegin() {
-	c.want(env.Open(c.Peer("a")).AllowReservations(c.soon(), "x", 0, false), nil)
+func (c cluster) failBegin() { c.failBeginAt("a", build.Owner) }
+
+func (c cluster) failBeginAt(peer, owner string) {
+	c.want(env.Open(c.Peer(peer)).AllowReservations(c.soon(), "x", 0, false), nil)
 	pass(3 * ttl)
-	v := c.visit(reservation.ToBegin)
-	c.Cut("a")
-	c.want(v.Reserve(c.within(time.Second), change(reservation.Begin)), context.DeadlineExceeded)
-	c.Crash("a")
+	v, err := env.Open(c.Peer(peer)).Acquire(c.soon(), "x", beginAs(owner))
+	c.want(err, nil)
+	c.Cut(peer)
+	begin := change(reservation.Begin)
+	begin.Owner = owner
+	c.want(v.(locker.Visit).Reserve(c.within(time.Second), begin), context.DeadlineExceeded)
+	c.Crash(peer)
 	c.Heal()
 	pass(3 * ttl)
 }
@@ -34,6 +40,25 @@ func TestFailedBeginIsNotRenewedInAPlainHold(t *testing.T) {
 		pass(3 * ttl)
 		c.want(c.at("c").Reservation("build").Acquire(c.soon(), time.Hour), context.DeadlineExceeded)
 		c.want(h.Unlock(), nil)
+	})
+}
+
+func TestFailedBeginIsNotRenewedInAnotherOwnersStep(t *testing.T) {
+	run(t, func(c cluster) {
+		c.failBeginAt("a", "one")
+		c.failBeginAt("b", "two")
+		c.Restart("a")
+		pass(3 * ttl)
+		step := c.lock(c.Client("a,c").Mutex("x"), conch.WithOwner("one"))
+		c.Restart("b")
+		pass(3 * ttl)
+		c.Crash("a") // The step moves to c, which finds the reservation of two.
+		pass(3 * ttl)
+		two := c.at("c").Reservation("two")
+		c.want(two.Acquire(c.soon(), time.Hour), context.DeadlineExceeded)
+		c.want(two.Renew(c.soon(), time.Hour), context.DeadlineExceeded)
+		c.want(step.Unlock(), nil)
+		c.want(two.Acquire(c.soon(), time.Hour), nil)
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 //
 // Nothing signs it. The voters vouch for the term, the token, the share and the key. The
 // other fields only make for better errors and views, or go back to the same program. A holder that
-// forges Step can only admit an owner beside itself.
+// forges Step or Owner can only admit an owner beside itself.
 type ticket struct {
 	Cluster     string           `json:"cluster"`
 	Lock        string           `json:"lock"`
@@ -29,6 +29,7 @@ type ticket struct {
 	Lowest      algo.Token       `json:"lowest"`
 	Since       int64            `json:"since"` // The hold began then, in Unix milliseconds.
 	Step        bool             `json:"step,omitempty"`
+	Owner       string           `json:"owner,omitempty"` // of a step
 }
 
 const ticketPrefix = "conch-ticket-"
@@ -36,7 +37,8 @@ const ticketPrefix = "conch-ticket-"
 func newTicket(cluster, lock string, m locker.Move) ticket {
 	return ticket{
 		Cluster: cluster, Lock: lock, Time: m.Term.Time, Peer: m.Term.Peer, Incarnation: m.Term.Incarnation,
-		Token: m.Number, Take: m.Share.Take, Of: m.Share.Of, Key: m.Key, Lowest: m.Lowest, Since: m.Since.UnixMilli(), Step: m.Step,
+		Token: m.Number, Take: m.Share.Take, Of: m.Share.Of, Key: m.Key, Lowest: m.Lowest, Since: m.Since.UnixMilli(),
+		Step: m.Step, Owner: m.Owner,
 	}
 }
 
@@ -78,6 +80,7 @@ func (t ticket) move(number uint64, share algo.Share) *locker.Move {
 		Ticket: algo.Ticket{Term: term, Number: t.Token, Share: share, Key: t.Key, Move: number},
 		Lowest: t.Lowest,
 		Step:   t.Step,
+		Owner:  t.Owner,
 		Since:  time.UnixMilli(min(max(t.Since, 0), time.Now().UnixMilli())),
 	}
 }

@@ -2,6 +2,7 @@ package service
 
 import (
 	"bytes"
+	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -71,6 +72,18 @@ func TestBadTickets(t *testing.T) {
 			t.Errorf("token %d follows %d", next.token, p.token)
 		}
 	})
+}
+
+// During an upgrade, a step moves between peers of different releases.
+func TestStepTicketsOfAllReleases(t *testing.T) {
+	const common = `{"cluster":"conch","lock":"x","time":7,"peer":"a","incarnation":1,"token":9,"key":5,"lowest":9,"since":1000,"step":true`
+	for owner, fields := range map[string]string{"": common + `}`, "build": common + `,"owner":"build"}`} {
+		text := ticketPrefix + base64.RawURLEncoding.EncodeToString([]byte(fields))
+		parsed, err := parseTicket(text, "conch", "x")
+		if m := parsed.move(1, algo.Share{}); err != nil || !m.Step || m.Owner != owner || newTicket("conch", "x", *m).encode() != text {
+			t.Errorf("%s gives %+v, %v", fields, m, err)
+		}
+	}
 }
 
 func TestResumeNeedsRight(t *testing.T) {

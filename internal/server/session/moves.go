@@ -41,7 +41,7 @@ func (s *Session) issue(ctx context.Context, r *request, encode func(locker.Move
 	var text string
 	if err == nil {
 		ticket.Share = r.hold.Share()
-		text = encode(locker.Move{Ticket: ticket, Lowest: r.hold.Lowest(), Since: r.hold.Since(), Step: r.hold.IsStep()})
+		text = encode(locker.Move{Ticket: ticket, Lowest: r.hold.Lowest(), Since: r.hold.Since(), Step: r.hold.IsStep(), Owner: r.Options.Claim.Owner})
 	}
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
