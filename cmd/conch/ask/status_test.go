@@ -50,12 +50,15 @@ func TestSettledStatus(t *testing.T) {
 // The spare d can always stop, which says nothing about the machine that asks.
 func TestAnyCanStop(t *testing.T) {
 	voters := []view.Voter{{Name: "a", Votes: true}, {Name: "b", Votes: true}, {Name: "c", Votes: true}}
+	for i := range voters {
+		voters[i].StateFile = view.StateFileKept
+	}
 	s := view.Status{Name: "d", Algorithm: "relay", Health: view.Health{Voters: voters, Majority: true, Survives: 1}}
-	if got := anyCanStop(s); got != (view.Stop{Safe: true}) {
+	if got := s.CanStopAny(); got != (view.Stop{Safe: true}) {
 		t.Errorf("in a healthy cluster: %+v", got)
 	}
 	voters[2], s.Health.Survives = view.Voter{Name: "c", State: view.MemberDown}, 0
-	if got := anyCanStop(s); got.Safe || !got.Unknown || !s.CanStop().Safe {
+	if got := s.CanStopAny(); got.Safe || !got.Unknown || !s.CanStop().Safe {
 		t.Errorf("without c: %+v, and for the spare %+v", got, s.CanStop())
 	}
 }

@@ -37,6 +37,9 @@ func TestOnlyARenamedDirectoryAllowsARestart(t *testing.T) {
 			if stop := b.Status().CanStop(); stop.Safe != safe {
 				t.Errorf("with the advice %q, CanStop returns %+v", advice, stop)
 			}
+			if stop := w.peers["a"].Status().CanStopAny(); stop.Safe != safe || strings.Contains(stop.Reason, "b must not stop") == safe {
+				t.Errorf("with the advice %q, CanStopAny at another peer returns %+v", advice, stop)
+			}
 		}
 		must(0, os.Rename(dir, dir+".old"))
 		want(view.ProblemStateMoved, "restart the peer with the new path", true)

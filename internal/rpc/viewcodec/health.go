@@ -17,7 +17,7 @@ func EncodeHealth(h view.Health) *conchv1.Health {
 		to.Troubles = append(to.Troubles, string(kind))
 	}
 	for _, v := range h.Voters {
-		to.Voters = append(to.Voters, &conchv1.Voter{Name: v.Name, State: string(v.State), Votes: v.Votes, Reason: v.Reason, Failing: v.Failing})
+		to.Voters = append(to.Voters, &conchv1.Voter{Name: v.Name, State: string(v.State), Votes: v.Votes, Reason: v.Reason, Failing: v.Failing, StateFile: string(v.StateFile)})
 	}
 	return to
 }
@@ -35,7 +35,10 @@ func DecodeHealth(r *conchv1.Roll) view.Health {
 		to.Troubles = append(to.Troubles, view.Trouble(kind))
 	}
 	for _, v := range h.GetVoters() {
-		to.Voters = append(to.Voters, view.Voter{Name: v.GetName(), State: view.MemberState(v.GetState()), Votes: v.GetVotes(), Reason: v.GetReason(), Failing: v.GetFailing()})
+		to.Voters = append(to.Voters, view.Voter{
+			Name: v.GetName(), State: view.MemberState(v.GetState()), Votes: v.GetVotes(), Reason: v.GetReason(), Failing: v.GetFailing(),
+			StateFile: view.StateFile(v.GetStateFile()),
+		})
 	}
 	return to
 }
