@@ -84,6 +84,8 @@ func TestVisitIsShortAndStays(t *testing.T) {
 		_, err := v.Ticket(c.soon(), locker.Program{})
 		c.want(err, fault.ErrNoTickets)
 		c.want(c.Peer("a").SetNote(c.soon(), "x", conch.Token(v.Token()), []byte("note"), operator), conch.ErrNotHeld)
+		_, err = env.Open(c.Peer("a")).Node.HoldOf(c.soon(), "x", v.Token(), node.Seen)
+		c.want(err, conch.ErrNotHeld)
 		c.enters(c.rival(c.at("b")), time.Minute)
 		c.want(v.Release(), conch.ErrLost)
 	})
