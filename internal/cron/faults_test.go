@@ -237,11 +237,13 @@ func (p *play) deploy(rng *rand.Rand) {
 
 func (p *play) pause(rng *rand.Rand) {
 	job, length := []string{"shop/mail", "shop/report", "shop/poll"}[rng.IntN(3)], time.Second+upTo(rng, 90*time.Second)
-	p.note("pause", job, length)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	p.locked(func() { p.judge.paused[job] = time.Now().Add(length + 2*time.Second) })
-	_, _ = p.cluster.Peer("a").PauseJob(ctx, job, 0, length, conch.Request{}) // After an error, the pause may still be stored.
+	// After an error, the pause may still be stored.
+	if _, err := p.cluster.Peer("a").StorePause(ctx, job, conch.Pausing{Length: length}, conch.Request{By: "operator"}); err == nil {
+		p.note("pause", job, length)
+	}
 	<-time.After(length)
 }
 

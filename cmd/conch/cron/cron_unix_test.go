@@ -49,7 +49,7 @@ func withMissedRuns(t *testing.T, lines ...string) *machine {
 	m, now := newMachine(t, "a", "init", "--local", "--ttl", "1m"), time.Now().UTC().Truncate(time.Minute)
 	m.write(strings.ReplaceAll(strings.Join(lines, "\n"), "DUE", now.Format("4 15 * * *")))
 	note := cronname.Note{Minute: now.Add(-time.Minute), Version: "earlier"}
-	m.must(m.client.SetNote(t.Context(), "shop/crontab", 0, note.Encode(), conch.Request{}))
+	m.must(m.client.SetNote(t.Context(), "shop/crontab", 0, note.Encode(), conch.Request{By: "operator"}))
 	return m
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/conchlock/conch/internal/jobs/crontab"
 	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/text/shellpath"
 	"github.com/conchlock/conch/view"
 )
 
@@ -40,7 +41,7 @@ func Retire(f *crontab.File, name string, record *memo.Memo, now time.Time) bool
 // same base name counts, so a test file leaves the real jobs their alarms.
 func hasLeft(f *crontab.File, j *view.Job) bool {
 	line := f.Find(j.Name)
-	return j.Crontab.Name == f.Name && memo.SameFile(j.Crontab, f.Path) && (line == nil || !line.HasRecord())
+	return j.Crontab.Name == f.Name && shellpath.SameBase(j.Crontab.File, f.Path) && (line == nil || !line.HasRecord())
 }
 
 func isExpired(c view.Crontab, now time.Time) bool { return now.Sub(c.Since) > KeepTime }
