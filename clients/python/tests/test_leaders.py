@@ -56,7 +56,7 @@ def test_only_a_function_that_outlasts_its_lead_gets_a_warning(
         rounds.append(hold.lock)
         if rounds.count(hold.lock) == 1:
             cluster.run("unlock", "--force", hold.lock, "--reason", "next")
-            hold.wait(LONG)
+            until(lambda: not hold.left())
             if not hold.lock.endswith("/stops"):
                 until(lambda: f"{hold.lock!r}: the lead is lost" in caplog.text)
 
