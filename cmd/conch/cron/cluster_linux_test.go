@@ -29,7 +29,7 @@ func newMember(t testing.TB, name string, setup ...string) *machine {
 
 func TestDeniedRunnerExits(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "a", "init", "--ttl", "1m")
+	m := newMember(t, "a", "init")
 	m.write("@daily true")
 	credential := m.conch("invite --client pod --locks blog/* --rights take").Line()
 	runner := m.conch("cron shop tab", "CONCH_CREDENTIAL="+credential)

@@ -139,3 +139,13 @@ func TestFailedStartIsReported(t *testing.T) {
 	m := withMissedRuns(t, "# conch: short --lease 1m", "DUE true") // The cluster's TTL needs a longer lease.
 	m.conch("cron shop tab").Await("shop/short: conch: warning: conch lock has failed")
 }
+
+func TestRunnerWaitsForItsPeer(t *testing.T) {
+	m := withMissedRuns(t, "DUE true")
+	m.peer.Kill()
+	runner := m.conch("cron shop tab --json", "CONCH_CREDENTIAL=")
+	runner.Await(`"message":"an environment variable is empty`)
+	runner.Await(`"message":"waiting for a peer`)
+	m.must(runner.Process.Signal(syscall.SIGTERM))
+	runner.Exits(0)
+}
