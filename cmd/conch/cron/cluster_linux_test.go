@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // newMember starts a peer that others can reach.
@@ -28,6 +29,7 @@ func newMember(t testing.TB, name string, setup ...string) *machine {
 }
 
 func TestDeniedRunnerExits(t *testing.T) {
+	longtest.Skip(t)
 	t.Parallel()
 	m := newMember(t, "a", "init")
 	m.write("@daily true")
