@@ -212,7 +212,7 @@ func TestCrontab(t *testing.T) {
 	o.lists("jobs", "shop/former")
 
 	o.follow("job/shop%2Freport")
-	o.says("#job", file+":4")
+	o.says("#job", file+":3")
 	o.fits("crontab-job")
 	o.obey("--rerun")
 	o.says("#runs tbody tr", "succeeded")
