@@ -55,10 +55,13 @@ unit() { on_a systemctl show --value -p "$1" conch-cron@app; }
 happened() { [ "$(grep -c "$2" $shared/events)" = "$1" ] || fail "want $1 times: $2"; }
 has_state() { prints "\"state\": *\"$2\"" conch jobs "app/$1" --json >/dev/null; }
 
-# schedule COMMENT... adds a job for each conch comment. All are due at the next minute that is not too near.
+# next_minute prints a daily schedule for the first minute that is at least 15 seconds away.
+next_minute() { date -u -d '75 seconds' +'%-M %-H * * *'; }
+
+# schedule COMMENT... adds a job for each conch comment.
 schedule() {
 	local comment at
-	at=$(date -u -d '75 seconds' +'%-M %-H * * *')
+	at=$(next_minute)
 	for comment; do printf '# conch: %s\n%s %s\n' "$comment" "$at" "$shared/job ${comment%% *}"; done >>$crontab
 }
 
@@ -82,9 +85,11 @@ soon happened 1 'backup begins on a as app in /home/app'
 
 step "an upgrade leaves the runner alone, which goes on starting jobs"
 runner=$(unit MainPID)
+peer=$(on_a systemctl show -p MainPID conch)
+on_a NEEDRESTART_MODE=a timeout 5m apt-get install ./conch_VERSION_amd64.deb
+prints 'conch-cron@app' on_a needrestart -b -l # It has noticed the old program.
+prints "^$peer$" on_a systemctl show -p MainPID conch
 on_a bash -exc "$(block 'machine: upgrade')"
-prints 'conch-cron@app' on_a needrestart -b -l
-on_a timeout 1m needrestart -l -r a
 touch $shared/quick
 schedule quick
 soon happened 1 'quick ends on a'
@@ -122,10 +127,15 @@ happened 6 begins
 
 step "a drop-in gives a crontab another user"
 block 'cron unit: user' | install -D -m 644 /dev/stdin /run/a/etc/systemd/system/conch-cron@backups.service.d/override.conf
-printf '%s\n' CRON_TZ=UTC '@yearly root true' >/run/a/etc/conch/cron/backups
+printf '%s\n' CRON_TZ=UTC "$(next_minute) root $shared/job orphan" >/run/a/etc/conch/cron/backups
 on_a systemctl daemon-reload
 on_a systemctl start conch-cron@backups
-soon prints 'root@a' conch why backups/crontab
+soon happened 1 'orphan begins on a as root'
+
+step "a killed runner leaves no job behind, and is replaced"
+on_a systemctl kill --kill-who=main -s KILL conch-cron@backups
+soon prints '^1$' on_a systemctl show --value -p NRestarts conch-cron@backups
+! pgrep -f '^/bin/sh /run/shared/job orphan' || fail "the job still runs"
 
 step "a purge waits until the run is ended by hand, and keeps the crontab"
 on_a dpkg --purge conch >purge.log &
