@@ -35,7 +35,7 @@ const (
 	script       = `"$@"; exit $?`
 	orphaned     = `("$@" &)`
 	ownSession   = `setsid -w "$@"`
-	background   = `"$@" & read line`
+	inBackground = `"$@" & read line`
 	service      = `setsid "$@" & read line`
 	oldService   = `CONCH_HELD_FOR= setsid "$@" & read line` // as under release 0.6
 	behindWriter = `env -u CONCH_HELD_BY "$0" lock $CONCH_LOCK -- true & w=$!; read line; "$@" & read line; kill $w`
@@ -74,7 +74,7 @@ func nestedCases(kind holdkind.Kind) []nestedCase {
 
 		{flags: "--command-only", start: direct, wait: endless, want: itself},
 		{flags: "--command-only", start: service, wait: endless, want: granted},
-		{flags: "--command-only", start: background, wait: endless, want: granted, except: commandFails},
+		{flags: "--command-only", start: inBackground, wait: endless, want: granted, except: commandFails},
 		{flags: "--command-only", start: oldService, wait: endless, want: granted, except: commandFails},
 		{flags: "--command-only --once k --rerun", start: service, wait: endless, share: "same", want: granted},
 		{flags: "--command-only --once k", start: script, wait: endless, want: ownJob},
