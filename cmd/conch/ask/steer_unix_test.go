@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/view"
@@ -45,19 +46,36 @@ func TestSteerJSON(t *testing.T) {
 	})
 }
 
-// Without a job's record, only a path in the label shows that the holder stops its work.
-func TestUnlockWarnsOfAHolderThatIsNoJob(t *testing.T) {
+// conch lock says that it stops its command, whatever its label is. conch hold cannot stop its program.
+func TestUnlockWarnsUnlessTheHolderStops(t *testing.T) {
 	t.Parallel()
-	_, addr := conchtest.Alone(t)
-	for program, warns := range map[string]bool{"worker.py": true, "/bin/worker": false} {
-		holds := conchtest.StartLock(t, addr, "x", "--label", "me@web1 (process 7, "+program+")", "--", "sh", "-c", "echo in; exec sleep 600")
+	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
+		holds := at.Lock("x", "--label", "web1", "--", "sh", "-c", "echo in; exec sleep 600")
 		holds.Expect("in")
-		code, _, stderr := runConch(t, "unlock", "x", "--force", "--reason", "it hangs", "--addr", addr)
-		if code != exit.OK || strings.Contains(stderr, "stops no thread") != warns {
-			t.Errorf("%s: exit %d: %s", program, code, stderr)
+		if unlockWarns(t, at.Addr) {
+			t.Error("conch lock is taken for a library")
 		}
-		holds.Exits(exit.Lost)
+	})
+	_, addr := conchtest.Alone(t)
+	for _, flags := range [][]string{nil, {"--once", "1", "--program", "backup #12ab"}} {
+		holds := child.Start(t, child.Self(append([]string{"hold", "x", "--label", "web1"}, flags...)...), "CONCH_ADDR="+addr)
+		holds.Line() // the token
+		if !unlockWarns(t, addr) {
+			t.Errorf("conch hold %v is taken for a command", flags)
+		}
+		_ = holds.In.Close() // It may have ended already.
+		holds.Wait()
 	}
+}
+
+// unlockWarns ends the hold of x, and reports whether that warns of a holder that may go on.
+func unlockWarns(t *testing.T, addr string) bool {
+	t.Helper()
+	code, _, stderr := runConch(t, "unlock", "x", "--force", "--reason", "it hangs", "--addr", addr)
+	if code != exit.OK {
+		t.Fatalf("exit %d: %s", code, stderr)
+	}
+	return strings.Contains(stderr, "stops no thread")
 }
 
 // An operator sees who holds a lock, asks for it, and ends the hold, from a shell.
