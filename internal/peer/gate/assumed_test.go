@@ -53,7 +53,7 @@ func (c cluster) replaceVoter(old, next string) {
 	c.want(err, nil)
 }
 
-// R1 to R4. Voter c has missed the release, so its copy would come back if the others erased theirs first.
+// R1 to R4. The disk of c has refused the release, so its copy would come back if the others erased theirs first.
 func TestLemmasHoldAfterAnErasure(t *testing.T) {
 	t.Parallel()
 	for name, event := range map[string]func(c cluster){
@@ -73,10 +73,12 @@ func TestLemmasHoldAfterAnErasure(t *testing.T) {
 				former := c.at("a").Reservation("former")
 				c.want(former.Acquire(c.soon(), time.Hour), nil)
 				pass(time.Second)
-				c.Stop("c")
+				c.setFull(true, "c")
 				c.releases(former, true)
 				erased := c.memoAt("a").Number
 				pass(4 * ttl)
+				c.Crash("c")
+				c.setFull(false, "c")
 				c.Restart("c")
 				pass(3 * ttl)
 				c.tries(c.at("c"), nil, conch.WithLease(time.Hour))
@@ -114,8 +116,8 @@ func TestErasureSparesALaterReservation(t *testing.T) {
 	})
 }
 
-// moveSilently starts a step at a peer, writes a note, cuts that peer off, and moves the step to b. The
-// first peer then closes the reservation, because it takes the step's program for frozen.
+// moveSilently starts a step at a peer, writes a note, holds up that peer's messages, and moves the step to b.
+// The first peer then closes the reservation, because it takes the step's program for frozen.
 func (c cluster) moveSilently(peer string) (moved *node.Hold) {
 	c.t.Helper()
 	c.want(c.at(peer).Reservation("build").Acquire(c.soon(), time.Hour), nil)
@@ -127,7 +129,12 @@ func (c cluster) moveSilently(peer string) (moved *node.Hold) {
 	c.want(err, nil)
 	c.want(step.Remember(c.soon(), func(m *memo.Memo) error { return m.SetNote([]byte("note"), step.Token()) }), nil)
 
-	c.Cut(peer)
+	for _, voter := range []string{"a", "b", "c"} {
+		if voter != peer {
+			env.Open(c.Cluster).CutOneWay(peer, voter, true)
+			env.Open(c.Cluster).CutOneWay(voter, peer, true)
+		}
+	}
 	ticket.Move++
 	moved, err = env.Open(c.Peer("b")).Node.Resume(c.soon(), "x", locker.Move{Ticket: ticket, Program: silent, Step: true, Owner: build.Owner}, locker.Request{})
 	c.want(err, nil)
