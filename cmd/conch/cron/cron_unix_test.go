@@ -67,7 +67,7 @@ func (m *machine) write(text string) {
 func (m *machine) conch(line string, env ...string) *child.Process {
 	cmd := child.Self(strings.Fields(line)...)
 	cmd.Dir = m.dir
-	return child.Start(m.t, cmd, append(env, "CONCH_ADDR="+m.client.Addr())...)
+	return child.Start(m.t, cmd, append(env, "CONCH_ADDR=unix:s/"+local.SocketName)...) // HOME= must not break this path.
 }
 
 func (m *machine) expect(name string, want view.JobState) {
