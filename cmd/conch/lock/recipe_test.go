@@ -69,6 +69,7 @@ func startSilently(t *testing.T, from conch.Locks, flags []string, zone *time.Lo
 	cmd := new(cobra.Command)
 	o.addJob(cmd)
 	o.addRequest(cmd)
+	cmd.Flags().Bool("keep-output", false, "") // No command runs here, so there is no output.
 	cmd.SetOut(&said)
 	cmd.SetErr(&said)
 	cmd.SetContext(t.Context())
