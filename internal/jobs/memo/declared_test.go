@@ -91,3 +91,20 @@ func TestAgeOfALine(t *testing.T) {
 		}
 	}
 }
+
+// The line is added at 01:00 and never runs. Its job has only a run that belongs to no cron schedule.
+func TestLineIsOverdueWhateverRanBefore(t *testing.T) {
+	for name, before := range map[string]memo.Start{
+		"a key":            once("by hand", 0),
+		"a shorter period": following(newLock(t).every("1h", "")),
+		"a longer period":  following(newLock(t).every("168h", "")),
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLock(t)
+			l.try(before, friday(), 0)
+			l.Declare(view.Crontab{Name: "shop", Since: hours(1)}, l.cron("0 9 * * *", ""), time.Hour, hours(1))
+			l.expect(hours(8), "overdue false, due Fri 10:00, next Fri 09:00, missed 0")
+			l.expect(hours(11), "overdue true, due Fri 10:00, next Sat 09:00, missed 1 until Fri 09:00")
+		})
+	}
+}

@@ -61,3 +61,13 @@ func TestNewScheduleCountsFromWhenItWasRecorded(t *testing.T) {
 		l.expect(hours(30), "overdue true, due Sat 06:00, next Sun 05:00, missed 1 until Sat 05:00")
 	}
 }
+
+// Two machines disagree about the schedule, so each start records a change. Then both stop.
+func TestAlternatingSchedulesKeepTheAlarm(t *testing.T) {
+	l := newLock(t)
+	for h := 0.0; h < 72; h += 24 {
+		l.try(following(l.cron("0 3 * * *", "")), hours(h+3.1), 0)
+		l.try(following(l.cron("0 9 * * *", "")), hours(h+9.1), 0)
+	}
+	l.expect(hours(82), "overdue true, due Mon 10:00, next Tue 09:00, missed 1 until Mon 09:00")
+}
