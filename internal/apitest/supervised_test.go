@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/sys/env"
@@ -39,5 +40,30 @@ func TestHolderSaysWhetherItStops(t *testing.T) {
 		}
 		run(true, conch.Once("1"), conch.WithProgram("backup"), env.Open(m).Supervised())
 		run(false, conch.Once("2"), conch.WithProgram("backup #12ab")) // A library's rerun inherits such a program.
+	})
+}
+
+func TestHolderStillSaysWhetherItStopsAfterAMove(t *testing.T) {
+	t.Parallel()
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c := kind.Cluster(t, 3)
+		remote := c.Client("a,b")
+		for lock, option := range map[string]conch.Option{"command": env.Open(new(conch.Mutex)).Supervised(), "program": conch.WithProgram("backup")} {
+			if _, err := kind.Mutex(t, remote, lock).Lock(t.Context(), conch.WithLabel("web1"), conch.Once("1"), option); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.Stop("a")
+		<-time.After(time.Minute)
+		v, err := c.Client("c").Look(t.Context(), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for lock, stops := range map[string]bool{"command": true, "program": false} {
+			// A long lease keeps the name of the peer at which it began.
+			if h := v.Lock(lock).Holder; h == nil || h.StopsOnUnlock() != stops || h.Peer != "b" && kind != holdkind.Lease {
+				t.Errorf("%s: want %t of a holder at b: %+v", lock, stops, h)
+			}
+		}
 	})
 }
