@@ -141,9 +141,14 @@ step "a purge waits until the run is ended by hand, and keeps the crontab"
 on_a dpkg --purge conch >purge.log &
 soon prints '^deactivating$' unit ActiveState
 grep QUIT purge.log
+on_a systemctl is-active conch
 on_a bash -exc "$(block 'cron unit: quit' | sed s/shop/app/)"
 wait $!
 has_state last failed
 prints '^inactive$' unit ActiveState
 [ -e $crontab ] || fail "the crontab is gone"
+
+step "a purge also works without a runner"
+on_a dpkg --install first.deb
+on_a dpkg --purge conch
 step "done"
