@@ -36,7 +36,14 @@ func TestFaults(t *testing.T) {
 			t.Error("most times were excused, so the test shows little")
 		}
 	})
-	for seed := range longtest.Rounds[uint64](1, 3, 10) {
+	seeds := []uint64{37, 84, 94} // These have failed before.
+	n := longtest.Rounds[uint64](1, 4, 10)
+	for seed := range n {
+		if !slices.Contains(seeds, seed) {
+			seeds = append(seeds, seed)
+		}
+	}
+	for _, seed := range seeds[:n] {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			onSite(t, func(s *site) {
 				p := &play{site: s, rng: rand.New(rand.NewPCG(seed, 1)), count: count, due: make(map[slot]string)}
@@ -251,8 +258,17 @@ func (p *play) stepClock(rng *rand.Rand) {
 	m := p.machines[p.target(rng)]
 	ahead := []time.Duration{3 * time.Second, 20 * time.Second, 50 * time.Second, 3 * time.Minute, 3 * time.Hour}[rng.IntN(5)] * time.Duration(1-2*rng.IntN(2))
 	p.note("clock step", m.name, ahead)
-	p.locked(func() { m.ahead = ahead })
+	p.setClock(m, ahead)
 	<-time.After(2*time.Second + upTo(rng, 90*time.Second))
 	p.logf("* the clock is right again")
-	p.locked(func() { m.ahead = 0 })
+	p.setClock(m, 0)
+}
+
+func (s *site) setClock(m *machine, ahead time.Duration) {
+	s.locked(func() {
+		if s.judge.active == m {
+			s.judge.followClock()
+		}
+		m.ahead = ahead
+	})
 }
