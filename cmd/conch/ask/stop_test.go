@@ -50,7 +50,7 @@ func TestNotAnyMemberCanStopBesideDeletedState(t *testing.T) {
 			"a spare is silent":      {mixedCluster{older: true, seen: silent("d")}, true},
 			"the view times out":     {mixedCluster{older: true, err: exit.ErrStopped}, false},
 			"the peer is full":       {mixedCluster{older: true, err: client.ErrTooMany}, false},
-			"the view is denied":     {mixedCluster{older: true, err: fmt.Errorf("look: %w", client.ErrDenied)}, false},
+			"the view is denied":     {mixedCluster{older: true, err: fmt.Errorf("look: %w", client.ErrDenied)}, true},
 		} {
 			c.Client = remote
 			s, err := withStateFiles(c)(t.Context())
