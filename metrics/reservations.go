@@ -9,7 +9,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/text/labelparts"
 	"github.com/conchlock/conch/view"
 )
 
@@ -50,22 +49,10 @@ func reservationMetrics(v *view.View, limit int) (metrics []prometheus.Metric) {
 		}
 		r := l.Holder.Reservation
 		if left := max(0, r.Until.Sub(v.At).Seconds()); len(metrics) < limit && l.Name != Other {
-			metrics = append(metrics, newGauge(reservedLeft, left, l.Name, withoutProcess(r.Label)))
+			metrics = append(metrics, newGauge(reservedLeft, left, l.Name, r.StableLabel()))
 		} else {
 			others = max(others, left)
 		}
 	}
 	return append(metrics, newGauge(reservedLeft, others, Other, ""))
-}
-
-// withoutProcess drops the process ID from a default label, so that each run does not make a new series.
-func withoutProcess(label string) string {
-	switch by, _ := labelparts.Of(label); {
-	case !by.Whole:
-		return label
-	case by.Program == "":
-		return by.Who
-	default:
-		return by.Who + " (" + by.Program + ")"
-	}
 }

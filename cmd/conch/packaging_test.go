@@ -89,7 +89,7 @@ func TestPackagedCommands(t *testing.T) {
 			t.Errorf("%q: %s", words, stderr)
 		}
 	}
-	if len(lines) != 17 || peers != 11 {
+	if len(lines) != 18 || peers != 11 {
 		t.Errorf("there are %d command lines, %d of them of peers: %q", len(lines), peers, lines)
 	}
 }
