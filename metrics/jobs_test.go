@@ -157,7 +157,7 @@ func TestMetricsOfAFailedAndPausedJob(t *testing.T) {
 		}
 		kind.Release(t, peer, "export")
 		states := func(state string) (series []string) {
-			for _, s := range []string{"failed", "hung", "ok", "overdue", "paused", "running", "unknown"} {
+			for _, s := range []string{"failed", "hung", "ok", "overdue", "paused", "retired", "running", "unknown"} {
 				series = append(series, fmt.Sprintf(`conch_job_state{lock="other"}{state=%q} 0`, s))
 			}
 			return slices.Insert(series, 0, fmt.Sprintf(`conch_job_state{lock="export"}{state=%q} 1`, state))
