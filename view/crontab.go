@@ -123,7 +123,7 @@ func (j *Job) logSteps() []Action {
 	if j.Failure == nil {
 		return nil
 	}
-	return []Action{{To: fmt.Sprintf("Look for its output on %s, in the line's own log or else in that of conch cron", j.Failure.Host())}}
+	return []Action{{To: fmt.Sprintf("Look for its full output on %s, in the line's own log or else in that of conch cron", j.Failure.Host())}}
 }
 
 // moveSteps offers another machine after a failure on the active one, which makes all further attempts.

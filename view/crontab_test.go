@@ -11,7 +11,7 @@ import (
 func TestAdviceForALine(t *testing.T) {
 	const (
 		failed  = "shop/a failed on web1 at 03:00 UTC (exit code 2). "
-		log     = "Look for its output on web1, in the line's own log or else in that of conch cron. "
+		log     = "Look for its full output on web1, in the line's own log or else in that of conch cron. "
 		command = ", as that crontab's user: cd /srv && conch cron shop /etc/tab --rerun shop/a"
 		rerun   = "It is line 4 of its crontab. To run it again" + command
 		runners = "To see the machines that run conch cron: conch why shop/crontab"

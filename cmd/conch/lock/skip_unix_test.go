@@ -64,7 +64,7 @@ func TestRerun(t *testing.T) {
 		step{job + "false", 1, "", ""},
 		step{"lock x --rerun --label web2 -- false", 1, "", ""},
 		step{"jobs --check", exit.False, "failed 2 times", "x failed 2 times, last on web2 "},
-		step{"jobs --check --json", exit.False, `"state": "failed"`, "(exit code 1). To run it again (add its --lease, --max-time and --keep-output): conch lock x --rerun -- COMMAND\n"},
+		step{"jobs --check --json", exit.False, `"state": "failed"`, "(exit code 1). To run it again, with the flags that it usually has: conch lock x --rerun -- COMMAND\n"},
 		step{"why x", exit.OK, "by web2: the command has ended with exit code 1\nstate of the job: failed 2 times\nx failed", ""},
 		step{"why x --json", exit.OK, `"exit_code": 1`, ""},
 		step{"status", exit.OK, "\njobs: 1 failed\nx failed 2 times", ""},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/view"
 )
 
 // startWarnings says what is wrong with the clock or the schedule of a start that has got a verdict.
@@ -108,11 +109,20 @@ func (m *Memo) skipWarning(s Start) string {
 	case m.lostToClockChange(s, r):
 		return fmt.Sprintf("this start is skipped, because a change of the clocks has put it into the same period as the previous one, %s: give the job its cron expression and time zone (--schedule and --zone)", r.Key)
 	case m.isExtra(s, r):
-		return fmt.Sprintf("this start is skipped, because this machine has already done %s, and no later run is due by the schedule %q. "+
-			"If cron has started the job, give --schedule the same times as cron. If the extra starts are meant to make up for a missed run, use --every instead. "+
-			"To repeat the run by hand, add --rerun --force", runName(r.Key), s.Schedule)
+		return fmt.Sprintf("this start is skipped, because this machine has already done %s, and no later run is due by the schedule %q. %s",
+			runName(r.Key), s.Schedule, extraStartAdvice(s.Starter))
 	}
 	return ""
+}
+
+// extraStartAdvice names no flags to a program, whose options depend on its language.
+func extraStartAdvice(starter view.Starter) string {
+	if starter == view.StartedByProgram {
+		return "If a scheduler has started the job, give Conch the same times as that scheduler. If the extra starts are meant to make up for a missed run, " +
+			"give the job an interval instead. To repeat the run by hand, force a rerun"
+	}
+	return "If cron has started the job, give --schedule the same times as cron. If the extra starts are meant to make up for a missed run, " +
+		"use --every instead. To repeat the run by hand, add --rerun --force"
 }
 
 // lostToClockChange reports whether a start may be skipped only because the clocks were changed. A job that

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/view"
 )
 
 func TestEarlyStart(t *testing.T) {
@@ -64,6 +65,16 @@ func TestStartThatDoesNotFit(t *testing.T) {
 		if v.Runs() != (c.outcome == runs) || (text == "") != (c.outcome == "") || !strings.HasPrefix(text, c.outcome) || !strings.Contains(text, c.advice) {
 			t.Errorf("%s: %+v", c.what, v)
 		}
+	}
+}
+
+func TestExtraStartOfAProgramNamesNoFlags(t *testing.T) {
+	l := newLock(t)
+	s := following(l.cron("0 3 * * *", ""))
+	s.Starter = view.StartedByProgram
+	l.try(s, hours(3), 0)
+	if v := l.try(s, hours(9), 0); !warns(v, "the same times") || warns(v, "--") {
+		t.Errorf("warnings: %q", v.Warnings)
 	}
 }
 
