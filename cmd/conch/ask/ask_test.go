@@ -9,6 +9,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/lock"
+	"github.com/conchlock/conch/cmd/conch/lock/background"
 	"github.com/conchlock/conch/cmd/conch/peer"
 	"github.com/conchlock/conch/cmd/conch/setup"
 )
@@ -17,7 +18,7 @@ func TestMain(m *testing.M) {
 	conchtest.Main(m, func() {
 		lock.KeepJob(os.Args[1:])
 		peer.UseOneCore(os.Args[1:])
-		lock.ServeJobs(os.Args[1:])
+		background.Serve(os.Args[1:])
 		exit.Main(program())
 	})
 }

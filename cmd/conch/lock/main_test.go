@@ -9,6 +9,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/ask"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/lock/background"
 	"github.com/conchlock/conch/cmd/conch/peer"
 	"github.com/conchlock/conch/cmd/conch/setup"
 )
@@ -18,7 +19,7 @@ func TestMain(m *testing.M) {
 		playRole(os.Args[1:])
 		KeepJob(os.Args[1:])
 		peer.UseOneCore(os.Args[1:])
-		ServeJobs(os.Args[1:])
+		background.Serve(os.Args[1:])
 		exit.Main(program())
 	})
 }

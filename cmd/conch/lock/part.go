@@ -89,7 +89,3 @@ func (o *lockOptions) joinJobs(ctx context.Context, cmd *cobra.Command, at *back
 	}
 	return &part{c, shared}, nil
 }
-
-// ServeJobs runs the peer in the background. It returns only if the arguments of this process ask for
-// something else.
-func ServeJobs(args []string) { background.Serve(args) }
