@@ -31,6 +31,9 @@ func printCheck(cmd *cobra.Command, f *crontab.File) error {
 	}
 	jobs, now := []checkedJob{}, time.Now()
 	for _, j := range f.Jobs {
+		if err := checkHome(j); err != nil {
+			exit.Warn(cmd, "%s: %v", f.Path, err)
+		}
 		jobs = append(jobs, checkedJob{j.Line, j.Name, j.Schedule.In(j.Schedule.At(now).End()), j.Everywhere, j.Command})
 	}
 	result := map[string]any{"jobs": jobs}

@@ -140,6 +140,13 @@ func TestFailedStartIsReported(t *testing.T) {
 	m.conch("cron shop tab").Await("shop/short: conch: warning: conch lock has failed")
 }
 
+func TestMissingHomeIsNamed(t *testing.T) {
+	m := withMissedRuns(t, "HOME=~", "# conch: report", "DUE true")
+	for _, flags := range []string{"--check", "--rerun report", ""} {
+		m.conch("cron shop tab " + flags).Await("cannot enter the HOME of line 4")
+	}
+}
+
 func TestRunnerWaitsForItsPeer(t *testing.T) {
 	m := withMissedRuns(t, "DUE true")
 	m.peer.Kill()

@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -12,7 +11,7 @@ import (
 // PinnedPeer returns the variables with which a process finds the default peer of this one, although it has
 // another home and working directory. It leaves errors to that process.
 func PinnedPeer() (env []string) {
-	if file := os.Getenv(credential.FileEnv); file != "" {
+	if file := credential.File(); file != "" {
 		if abs, err := filepath.Abs(file); err == nil {
 			env = append(env, credential.FileEnv+"="+abs)
 		}

@@ -47,6 +47,9 @@ func isPath(text string) bool {
 	return err == nil || len(text) <= longestPath && strings.ContainsAny(text, `/\`)
 }
 
+// File returns the path that FileEnv stands for, or "" if that variable is empty.
+func File() string { return expand(os.Getenv(FileEnv)) }
+
 // expand does what a shell would have done to a path from a crontab, a unit or docker --env-file: it
 // removes quotes, and replaces a leading ~. A path that exists as it is written stays.
 func expand(path string) string {
