@@ -40,6 +40,10 @@ func TestCanStopNeedsOnePeer(t *testing.T) {
 			t.Errorf("%+v: got %s, want %q", c, p.Printed(), want)
 		}
 	}
+	p := child.Start(t, child.Self("status", "--can-stop", "--json"), inEnv)
+	if p.Exits(exit.Unknown); !strings.Contains(p.Out.String(), "--addr") {
+		t.Errorf("the reason in JSON names no fix: %s", p.Out.String())
+	}
 }
 
 // The address that conch status shows is that of the peers' port.
