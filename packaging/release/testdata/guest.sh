@@ -90,7 +90,7 @@ as_dora() { exits "${2:-0}" "USER=dora HOME=/home/dora as dora bash -e /manual/$
 as_dora script
 USER=dora manual crontab
 USER=dora manual runner
-soon 'conch jobs dora/report | grep dora/report'
+soon 'conch jobs dora/report | grep ^dora/report'
 as_dora jobs
 as_dora job 1
 as_dora runs
