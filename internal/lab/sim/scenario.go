@@ -21,6 +21,7 @@ import (
 //	request A [LOCK]    A wants the lock (the first, if none is named)
 //	request A 1/3       A wants one of three parts of the lock; with leases
 //	downgrade A 1/3     A, which has the whole lock, keeps one of three parts
+//	parts 3             before peers: under load, callers also ask for one or two of so many parts
 //	cancel A [LOCK]     it gives up
 //	try A [LOCK]        it wants to know whether the lock is taken
 //	tries checked       before peers: a free lock must not be called taken
@@ -101,7 +102,7 @@ func (s *Scenario) Exec(line string) (string, error) {
 		return "", fmt.Errorf("the run has ended: %w", s.net.broken)
 	}
 	switch cmd, args := words[0], words[1:]; cmd {
-	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy", "doubts", "links", "managed", "tries":
+	case "algorithm", "peers", "locks", "clocks", "ttl", "linger", "voters", "rates", "turns", "drift", "offsets", "forget", "open", "memos", "wall", "legacy", "doubts", "links", "managed", "tries", "parts":
 		if s.net != nil {
 			return "", fmt.Errorf("%s: the peers have started already", cmd)
 		}
@@ -162,6 +163,8 @@ func (s *Scenario) setUp(cmd string, args []string) (err error) {
 		return s.setTime(cmd, args[0])
 	case "forget", "tries", "wall", "memos", "open", "managed":
 		s.setFeature(cmd, args[0])
+	case "parts":
+		s.config.Parts, err = parseParts(args[0])
 	case "links":
 		s.config.Linking, err = parseLinking(args[0])
 	case "legacy":
@@ -404,6 +407,9 @@ func (f *Failure) Scenario() string {
 	}
 	if f.Config.TTL > 0 && f.Config.Drift != defaultDrift {
 		fmt.Fprintf(&b, "drift %d\n", f.Config.Drift)
+	}
+	if f.Config.Parts > 0 {
+		fmt.Fprintf(&b, "parts %d\n", f.Config.Parts)
 	}
 	if f.Config.Forget {
 		b.WriteString("forget clock\n")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/conchlock/conch/algo"
@@ -203,6 +204,15 @@ func parseShare(args []string) (algo.Share, []string, error) {
 	}
 	s, err := algo.ParseShare(args[len(args)-1])
 	return s, args[:len(args)-1], err
+}
+
+// parseParts reads the value of Config.Parts.
+func parseParts(word string) (uint32, error) {
+	parts, err := strconv.ParseUint(word, 10, 32)
+	if err != nil || parts < 2 {
+		return 0, fmt.Errorf("parts: %q is not a number of parts: write 2 or more", word)
+	}
+	return uint32(parts), nil
 }
 
 // countEntry counts an entry for Config.Admitted, if its cause is an ADMIT.
