@@ -390,7 +390,9 @@ func (s *Scenario) Play(text string) (string, error) {
 	return b.String(), nil
 }
 
-// Scenario writes the failing run as a scenario file, with what each step did.
+// Scenario writes the failing run as a scenario file, with what each step did. The file cannot
+// express Config.Older, Olds and Twins, or the checks that only a driver makes. To repeat a failure
+// that depends on these, use its seed.
 func (f *Failure) Scenario() string {
 	var b strings.Builder
 	list := func(cmd string, values any) { // leaves out an empty one

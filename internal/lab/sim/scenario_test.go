@@ -14,7 +14,7 @@ func relayScenario() *Scenario {
 }
 
 // A printed failure can be reproduced only if its scenario has all the settings of the run.
-func TestPrintedScenarioHasEverySetting(t *testing.T) {
+func TestPrintedScenarioHasSettingsOfTimedRun(t *testing.T) {
 	draws := map[string]func(Timed) Timed{
 		"Swarm": Timed.Swarm, "Racing": Timed.Racing, "Moving": Timed.Moving,
 		"Reconfiguring": Timed.Reconfiguring, "Combined": Timed.Combined,
