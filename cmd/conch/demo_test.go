@@ -173,7 +173,7 @@ func TestDemoKills(t *testing.T) {
 				if !strings.Contains(stdout, fmt.Sprintf("the hold with token %d of %s ended when %s was killed; ", x.Token, x.Peer, x.Peer)) {
 					t.Errorf("the verdict does not tell of %+v", x)
 				}
-				told := strings.Contains(stdout, fmt.Sprintf("%s is killed inside, with fencing token %d: by the demo", x.Peer, x.Token)) ||
+				told := strings.Contains(stdout, fmt.Sprintf("%s is killed inside, with fencing token %d (by the demo)", x.Peer, x.Token)) ||
 					strings.Contains(stdout, fmt.Sprintf("(%s had been killed inside, with fencing token %d, ", x.Peer, x.Token)) // before the next had asked
 				if !told {
 					t.Errorf("no story tells of %+v\n%s", x, stdout)

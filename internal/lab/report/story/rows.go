@@ -41,14 +41,15 @@ func (t *tale) rows() []Row {
 	return slices.Concat(first, between, last)
 }
 
-// Text says in a sentence what the peer did.
+// Text says in a sentence what the peer did. The reason of a crash is only a phrase, such as
+// "by the demo", so it stands in parentheses even at the end.
 func (r *Row) Text() string {
 	var clauses []string
 	for i, c := range r.Clauses {
 		switch {
 		case c.Why == "":
 			clauses = append(clauses, c.Did)
-		case i == len(r.Clauses)-1:
+		case i == len(r.Clauses)-1 && c.Events[0].Kind != trace.Crash:
 			clauses = append(clauses, c.Did+": "+c.Why)
 		default:
 			clauses = append(clauses, c.Did+" ("+c.Why+")")
