@@ -2,7 +2,7 @@
 // (conch peer), instead of being a peer itself. It offers the same mutexes as package
 // conch, so switching between the two changes one line:
 //
-//	peers, err := client.Dial(ctx, client.Config{})   // instead of conch.Join
+//	peers, err := client.New(client.Config{})   // instead of conch.Join
 //	if err != nil {
 //		return err
 //	}
@@ -12,13 +12,13 @@
 //
 // Like a conch.Peer, a Client can also show who holds and who waits for the locks of
 // the cluster (Look, Watch), ask holders to release them or end their holds (AskHolder,
-// EndHold), and report the state of the peer (Status, Ready). A program that needs no
-// lock, or none yet, calls New instead of Dial.
+// EndHold), and report the state of the peer (Status, Ready). Unlike New, Dial fails at once
+// if no peer answers.
 //
 // # Guarantees
 //
 // The guarantees are those of package conch. The context of a hold ends before its lease
-// does. A program that is paused cannot notice that, but the resource can, by the token.
+// does. A program that is frozen cannot notice that, but the resource can, by the token.
 //
 // # Restarts and outages
 //
