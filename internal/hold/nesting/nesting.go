@@ -1,5 +1,8 @@
 // Package nesting decides whether a request inside a hold of the same lock could ever be granted. The
 // module _nested of the Python package follows it, and TestNesting in cmd/conch/lock has the cases of both.
+//
+// A request fails only if its wait is certain to be in vain. Under --command-only, a descendant of the
+// command may be in the background, where it outlives the hold. Outside a job, it is therefore left to wait.
 package nesting
 
 import (

@@ -43,6 +43,9 @@ type CheckResult struct {
 
 // Checker is a process that runs checks beside a command. [Command.Run] takes each descendant of this
 // process for a part of the command, so the checker is an orphan. It ends when this process does.
+//
+// The checker runs one check for each request on its stdin. The caller keeps the time and counts the
+// failures, so no check begins while the caller is frozen.
 type Checker struct {
 	requests *os.File
 	results  chan CheckResult
