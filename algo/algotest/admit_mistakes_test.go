@@ -60,9 +60,9 @@ var admitMistakes = []mistake{
 	},
 	{
 		what: "a9 sharers are admitted past a waiting writer",
-		in:   "relay/internal/holder/owner.act",
-		old:  "case o.admits(o.next()):",
-		new:  "case o.admits(o.site.Queue.LowestBut(o.next())):\nreturn o.admit(o.site.Queue.LowestBut(o.next()))\ncase o.admits(o.next()):",
+		in:   "relay/internal/holder/owner.serveNext",
+		old:  "admissible := o.admits(next)",
+		new:  "if second := o.site.Queue.LowestBut(next); o.admits(second) {\nreturn o.admit(second)\n}\nadmissible := o.admits(next)",
 		by:   "script",
 	},
 	{
