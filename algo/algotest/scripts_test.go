@@ -1,11 +1,13 @@
 package algotest_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 // These parts of scripts concern the hold of program 1.
@@ -91,6 +93,18 @@ func TestScripts(t *testing.T) {
 		playScript(t, "algorithm relay; ttl 12s; locks x x+; peers a b c; run; request a x; run; request b x 1/3; request c x 1/3; run;"+
 			"late a-b; release a x; run; request b x+ 1/3; cancel b x+; late; run; + does not use the number; status; + x: b is inside")
 	})
+}
+
+// A sharer may stay uncertain of the memo if the token leaves before its owner hears that a voter has
+// recovered, as in the scenario recovered-voter. Some of these runs have that race, and in the others
+// the simulator demands the memo.
+func TestVoterRecovers(t *testing.T) {
+	const script = "algorithm relay; ttl 5s; parts 2; memos kept; wall clock; peers a b c d e; run;" +
+		"request a; run; write a; run; release a; run 6s; restart b; restart d; restart e; wipe c;" +
+		"load seed=%d delay=30ms..150ms work=50ms hot=100 leases=true cut=a-b,b-a,a-e,e-a,b-d,d-b,d-e,e-d"
+	for seed := range longtest.Rounds(5, 30, 100) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { playScript(t, fmt.Sprintf(script, seed)) })
+	}
 }
 
 // playScript plays commands that are separated by semicolons.

@@ -53,4 +53,18 @@ var swarmMistakes = []mistake{
 		new:  "o.site.TTL / 2",
 		by:   "script",
 	},
+	{
+		what: "s8 an owner ignores the news that a voter has recovered",
+		in:   "relay/internal/holder/register.hear",
+		old:  "r.state == confirmed ||",
+		new:  "r.state == confirmed || r.said[from].Kind == msg.Unknown ||",
+		by:   "recovers",
+	},
+	{
+		what: "s9 an owner does not wait for voters that can tell an unknown memo",
+		in:   "relay/internal/holder/owner.awaitsMemo",
+		old:  "o.memo.canSettle()",
+		new:  "o.memo.state != unknown && o.memo.canSettle()",
+		by:   "recovers",
+	},
 }

@@ -15,7 +15,7 @@ import (
 // on nothing fails, links carry what they hold within the delay of any message,
 // and callers go on. Everybody who waits has to get in within Bound. After that
 // callers stop, and everything has to come to rest. Where locks have memos, every
-// holder reads the memo, and has to get it.
+// holder reads the memo, and has to get it. The one exception is in recovery.go.
 //
 // With leases the act may begin with a lasting partition: the links in cut carry nothing
 // or, by seed, a minority of the voters is out of reach. Every peer that is connected to a
@@ -84,11 +84,14 @@ func (c *Calm) play(n *Network, stats *Stats) {
 // tell plays the act and tells what came of it, not every step: there are
 // thousands.
 func (c *Calm) tell(n *Network) string {
-	entries, begun := make([]int, len(n.names)), n.passed
+	entries, unsure, begun := make([]int, len(n.names)), 0, n.passed
 	n.seen = func(e Event) {
 		for _, o := range e.Outputs {
-			if o.Kind == algo.Enter {
+			switch o.Kind {
+			case algo.Enter:
 				entries[e.Step.Actor()]++
+			case algo.Unsure:
+				unsure++
 			}
 		}
 	}
@@ -97,6 +100,9 @@ func (c *Calm) tell(n *Network) string {
 	fmt.Fprintf(&b, "%v pass under load; entries:", time.Duration(n.passed-begun))
 	for i, name := range n.names {
 		fmt.Fprintf(&b, " %s %d", name, entries[i])
+	}
+	if unsure > 0 {
+		fmt.Fprintf(&b, "; reads that cannot tell the memo: %d", unsure)
 	}
 	b.WriteByte('\n')
 	return b.String()

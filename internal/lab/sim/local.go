@@ -48,6 +48,7 @@ type packet struct {
 	message algo.Message
 	id      uint32        // names the packet, if there is a memo
 	due     algo.Duration // when it arrives, in a timed run; 0: not decided yet
+	blank   bool          // its sender was blank; explorers do not know it
 }
 
 // result is what an input did to a peer.
@@ -213,7 +214,7 @@ func (p *local) step(in algo.Input, sent algo.Time, locks []string, twin algo.Pr
 		o := r.out[k]
 		switch o.Kind {
 		case algo.Send:
-			r.packets = append(r.packets, &packet{lock: o.Lock, sender: p.incarnation, time: in.Time, message: o.Message})
+			r.packets = append(r.packets, &packet{lock: o.Lock, sender: p.incarnation, time: in.Time, message: o.Message, blank: p.blank})
 		case algo.Floor:
 			p.floor = max(p.floor, o.Token)
 		case algo.Enter, algo.Extend, algo.Lost, algo.Differs:

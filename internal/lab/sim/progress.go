@@ -34,7 +34,12 @@ func (d *driver) blame(i int, how string) {
 // the links last changed.
 func (d *driver) mustGetMemo(i int) bool {
 	return d.plan == nil && d.net.Memos && d.net.isMember(i) && d.net.passed >= d.begun+d.net.versions.longest &&
-		d.net.majority(func(v int) bool { return d.connected(i, v) && !d.net.peers[v].blank })
+		d.net.majority(func(v int) bool { return d.canTellMemo(v, i) })
+}
+
+// canTellMemo reports whether a voter knows its memos, and is connected to peer i.
+func (d *driver) canTellMemo(voter, i int) bool {
+	return d.connected(i, voter) && !d.net.peers[voter].blank
 }
 
 // awaitsMemo lets such a holder read the memo when its work is done, and reports whether
@@ -54,12 +59,24 @@ func (d *driver) awaitsMemo(c int) bool {
 	return true
 }
 
-// noteRead judges the answer to such a read, and lets the holder leave.
+// judgeReaders follows the outputs of peer i that decide whether its holders get the memo.
+func (d *driver) judgeReaders(i int, o algo.Output) {
+	switch {
+	case o.Kind == algo.Send && o.Message.Kind() == "token":
+		d.noteHandover(i, o)
+	case o.Kind == algo.Shown || o.Kind == algo.Unsure:
+		d.noteRead(i, o)
+	}
+}
+
+// noteRead judges the answer to the read of a holder that is owed the memo, and lets the holder leave.
 func (d *driver) noteRead(i int, o algo.Output) {
 	c := i*len(d.net.locks) + slices.Index(d.net.locks, o.Lock)
+	a := &d.callers[c]
+	excused := a.handover.hold == o.Token && a.handover.excused
 	switch {
-	case !d.callers[c].read: // it has asked in the first act
-	case o.Kind == algo.Unsure:
+	case !a.read: // it has asked in the first act
+	case o.Kind == algo.Unsure && !excused:
 		d.blame(i, "is inside and cannot tell the memo")
 	default:
 		d.agenda.set(d.calling(c), d.net.passed)
