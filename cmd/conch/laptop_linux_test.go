@@ -50,7 +50,9 @@ func TestLaptopGetsTheMessageOfTheREADME(t *testing.T) {
 	soon := strings.NewReplacer("0 3 * * *", "* * * * *", "*/5", "*", "'mail -s Conch ops@example.org'", "'cat >>mail' --for 0s", "conch alerts", "while conch jobs --check; do sleep 1; done; conch alerts")
 	m.run(0, "cat >crontab <<'END'\n"+soon.Replace(shown[1])+"END")
 	m.run(0, `echo 'echo "FATAL: password authentication failed" >&2; exit 2' >report.sh; chmod +x report.sh`)
-	m.start("exec " + shown[2]) // Only the runner's PATH leads the alerts line to conch.
+	m.run(0, `printf '#!/bin/sh\ncat >>"$HOME/mailto"\n' >sendmail; chmod +x sendmail`) // No mail may leave.
+
+	m.start("export PATH=$HOME:$PATH; exec " + shown[2]) // Only the runner's PATH leads the alerts line to conch.
 	m.await("conch jobs | grep shop/report")
 	m.await("test -s mail")
 	m.says(0, "cat mail", strings.Split(strings.ReplaceAll(shown[3], "\n", " "), "03:00 CET")...)
