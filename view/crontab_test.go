@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata"
 
 	"github.com/conchlock/conch/view"
 )
@@ -15,6 +16,7 @@ func TestAdviceForALine(t *testing.T) {
 		command = ", as that crontab's user: cd /srv && conch cron shop /etc/tab --rerun shop/a"
 		rerun   = "It is line 4 of its crontab. To run it again" + command
 		runners = "To see the machines that run conch cron: conch why shop/crontab"
+		stopped = "An active runner makes this check each minute. " + runners + ". If you have removed the crontab: conch jobs forget shop/crontab-check"
 	)
 	now := time.Date(2027, 1, 8, 3, 0, 0, 0, time.UTC)
 	overdue := func(j *view.Job) { j.Failing, j.Overdue = false, true }
@@ -25,7 +27,11 @@ func TestAdviceForALine(t *testing.T) {
 		full, brief string // the ends of the texts
 	}{
 		{"failed elsewhere", func(*view.Job) {}, failed + log + rerun, failed + "To see its runs: conch jobs shop/a --runs. " + log + rerun},
-		{"failed on the active machine", func(j *view.Job) { j.Crontab.Active = "web1" }, "conch ask shop/crontab. " + rerun, log + rerun},
+		{"in another zone", func(j *view.Job) { j.Schedule = "0 12 * * * in Asia/Tokyo" }, "at 12:00 JST (exit code 2). " + log + rerun,
+			"at 12:00 JST (exit code 2). To see its runs: conch jobs shop/a --runs. " + log + rerun},
+		{"in an unknown zone", func(j *view.Job) { j.Schedule = "0 12 * * * in Moon/Base" }, failed + log + rerun, rerun},
+		{"last attempt for its time", func(j *view.Job) { j.Attempts, j.AttemptsUsed, j.Next = 1, 1, now.Add(time.Minute) },
+			failed + "Its next run is due at 03:01 UTC. " + log + rerun, rerun},
 		{"overdue", overdue, runners + ". If you have removed its line: conch jobs forget shop/a. It is line 4 of its crontab. To run it now" + command,
 			"it was due at 01:00 UTC, and has never succeeded. See conch jobs shop/a"},
 		{"outside the prefix", func(j *view.Job) { j.Name = "a" }, "--rerun /a", "--rerun /a"},
@@ -35,7 +41,10 @@ func TestAdviceForALine(t *testing.T) {
 		{"retired", func(j *view.Job) { j.Crontab.Retired, j.ExhaustedKeys = true, 1 }, "its line left the crontab shop at 03:00 UTC.", ""},
 		{"failed check", check, "(exit code 2). " + runners, "--runs. " + runners},
 		{"overdue check", func(j *view.Job) { check(j); overdue(j) },
-			"succeeded. No machine seems to run its crontab. If you have removed the crontab: conch jobs forget shop/crontab-check. " + runners, "See conch jobs shop/crontab-check"},
+			"succeeded. " + stopped, "See conch jobs shop/crontab-check"},
+		{"check that keeps failing", func(j *view.Job) { check(j); j.Overdue = true }, "(exit code 2). " + runners, "--runs. " + runners},
+		{"check that has failed, and then stopped", func(j *view.Job) { check(j); j.Overdue, j.Failure.At = true, now.Add(-2*time.Hour) },
+			"(exit code 2). " + stopped, "--runs. " + runners},
 		{"shell job of conch lock", func(j *view.Job) { j.Crontab, j.Failure.Program = view.Crontab{}, "shell #12ab" }, "--rerun -c 'COMMAND'", "--rerun -c 'COMMAND'"},
 	} {
 		run := view.Run{By: "me@web1 (process 7, sh)", At: now, Program: "conch cron shop"}

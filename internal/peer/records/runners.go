@@ -4,9 +4,9 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
+	"github.com/conchlock/conch/internal/jobs/runners"
 	"github.com/conchlock/conch/internal/text/cronname"
 	"github.com/conchlock/conch/view"
 )
@@ -29,29 +29,16 @@ func (l *listing) addRunners(ctx context.Context, visible func(lock string) bool
 				continue
 			}
 			all.Go(func() {
-				active, idle := l.runner(ctx, lock)
+				v, err := l.Look(ctx, lock)
+				if err != nil {
+					return
+				}
+				r := runners.Of(&v, lock)
 				for _, c := range lines[lock] {
-					c.Active, c.Idle = active, idle
+					c.Active, c.Idle = r.Active, r.Idle
 				}
 			})
 		}
 		all.Wait()
 	}
-}
-
-// runner returns the machine of the runner that holds a lock. Idle reports that certainly none does.
-func (l *listing) runner(ctx context.Context, lock string) (host string, idle bool) {
-	v, err := l.Look(ctx, lock)
-	seen := v.Lock(lock)
-	switch h := seen.Holder; {
-	case err != nil, h != nil && h.Silent:
-		return "", false
-	case h == nil:
-		return "", v.Incomplete == "" && seen.Lent == nil
-	}
-	r, isRunner := cronname.ParseLabel(seen.Holder.Label)
-	if !isRunner {
-		return "", true
-	}
-	return r.Who[strings.LastIndexByte(r.Who, '@')+1:], false
 }
