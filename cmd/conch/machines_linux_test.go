@@ -131,7 +131,7 @@ func TestLifeOfAMember(t *testing.T) {
 	web2.run(0, "conch leave")
 	peer.Exits(0)
 	peer.Await("web2 has left its cluster")
-	if said := peer.Printed(); strings.Contains(said, "drops") || strings.Contains(said, "no more steps") {
+	if said := peer.Printed(); strings.Contains(said, "drops") || strings.Contains(said, "no acknowledgement") || strings.Contains(said, "no more steps") {
 		t.Errorf("the peer has not left calmly:\n%s", said)
 	}
 	web2.says(exit.Removed, "conch peer", "conch join")

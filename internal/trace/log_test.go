@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -45,6 +46,20 @@ time=2026-11-23T12:00:01.000Z level=INFO msg="enters the critical section" peer=
 `
 	if b.String() != want {
 		t.Errorf("got\n%s", b.String())
+	}
+}
+
+// A sender does not know whether its message has arrived, and a receiver does.
+func TestPhraseOfDrop(t *testing.T) {
+	for peer, want := range map[algo.PeerName]string{
+		"a": "has no acknowledgement for reply to b when the link ends",
+		"b": "drops reply from a to b",
+	} {
+		e := sendEvent(1)
+		e.Kind, e.Peer = trace.Drop, peer
+		if got := trace.Phrase(&e); got != want {
+			t.Errorf("at %s: got %q, want %q", peer, got, want)
+		}
 	}
 }
 

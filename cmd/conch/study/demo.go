@@ -66,7 +66,7 @@ func Demo() *cobra.Command {
 	f.BoolVar(&o.crash, "crash", false, "kill the peer in the critical section, and start it again later")
 	f.IntVar(&o.Kill, "kill", 0, "how many times to kill a peer that is not inside, and start it again later")
 	f.IntVar(&o.Guests, "guests", 0, "with --discovery serf: number of additional peers without a vote, which join during the run, make their entries, and leave")
-	f.DurationVar(&o.TTL, "ttl", 0, "TTL of the peers (default: that of conch peer; 1s with --crash or --kill)")
+	f.DurationVar(&o.TTL, "ttl", 0, "TTL of the peers (default: that of conch peer; 1s with --crash, --kill or Serf)")
 	f.BoolVar(&o.explain, "explain", false, "explain how the first peers entered, and list everything that was checked")
 	f.BoolVar(&o.report, "report", false, "also write report.pdf and report.html into the directory of the run")
 	f.BoolVar(&o.json, "json", false, "print only the verdict, as JSON")

@@ -31,16 +31,40 @@ func (r *run) appendix(d *draft, most int) error {
 	if r.number == 1 {
 		r.legend(d)
 	}
+	arrived, err := r.arrivedUnacknowledged()
+	if err != nil {
+		return err
+	}
 	readers, _, err := history.Dir(r.dir, false)
 	if err != nil {
 		return err
 	}
 	for _, reader := range readers {
-		if err := r.logOf(d, reader, most); err != nil {
+		if err := r.logOf(d, reader, most, arrived); err != nil {
 			return err
 		}
 	}
 	return r.section(d, most)
+}
+
+// arrivedUnacknowledged returns the messages that were received, although their senders got no
+// acknowledgement. Either event can come first in the run, so this takes a pass of its own.
+func (r *run) arrivedUnacknowledged() (map[trace.MessageID]bool, error) {
+	if len(r.unacknowledged) == 0 {
+		return nil, nil
+	}
+	m, err := r.merger()
+	if err != nil {
+		return nil, err
+	}
+
+	arrived := map[trace.MessageID]bool{}
+	for e := range m.Events() {
+		if e.Kind == trace.Receive && r.unacknowledged[e.Message.ID] {
+			arrived[e.Message.ID] = true
+		}
+	}
+	return arrived, nil
 }
 
 // legend explains the words of the logs that the chapters do not use.
@@ -54,19 +78,26 @@ func (r *run) legend(d *draft) {
 	d.paragraph(text)
 }
 
-// logOf has the log of one peer. Notes in it have no number.
-func (r *run) logOf(d *draft, reader *history.Reader, most int) error {
+// logOf has the log of one peer. Notes in it have no number. Arrived is as from arrivedUnacknowledged.
+func (r *run) logOf(d *draft, reader *history.Reader, most int, arrived map[trace.MessageID]bool) error {
 	defer reader.Close()
 	d.heading(2, "", "Peer ", mono(string(reader.Peer())))
+
 	var log document.Log
-	open, total, left := "", 0, 0
+	open, total := "", 0
+	left, folded := 0, 0 // lines since the last one that was shown: beyond the limit, and about arrived messages
 	note := func(text string) { log.Lines = append(log.Lines, document.LogLine{Text: text, Strong: true}) }
 	skipped := func() {
+		if folded > 0 {
+			text := wording.Count(folded, "line") + " left out: messages that arrived, but were not yet acknowledged when their link ended"
+			log.Lines = append(log.Lines, document.LogLine{Text: text})
+		}
 		if left > 0 {
 			note(fmt.Sprintf("%s left out here; %s in the run's folder has them", wording.Count(left, "line"), open))
-			left = 0
 		}
+		left, folded = 0, 0
 	}
+
 	for {
 		var l history.Line
 		err := reader.Next(&l)
@@ -90,15 +121,33 @@ func (r *run) logOf(d *draft, reader *history.Reader, most int) error {
 			}
 			open, log = base, document.Log{ID: r.logID(file(l.Pos.File))}
 		}
-		if total++; total > most && !r.near(file(l.Pos.File), l.Pos.Line) {
+
+		name := file(l.Pos.File)
+		if total++; total > most && !r.near(name, l.Pos.Line) {
 			left++
 			continue
 		}
+
+		// Acknowledgements are sent late, so each short run ends with many such lines.
+		harmless := l.Unacknowledged() && arrived[l.Message.ID]
+		needed := l.Gap != "" || r.cited[history.Pos{File: name, Line: l.Pos.Line}]
+		if harmless && !needed {
+			folded++
+			continue
+		}
+
 		skipped()
 		if l.Gap != "" {
 			note("something is missing here: " + l.Gap)
 		}
-		log.Lines = append(log.Lines, document.LogLine{Number: l.Pos.Line, Text: logText(&l.Event, len(r.locks) > 1), Strong: standsOut(&l.Event)})
+		text := logText(&l.Event, len(r.locks) > 1)
+		switch {
+		case harmless:
+			text += fmt.Sprintf("; %s has received it", l.Message.To)
+		case l.Unacknowledged():
+			text += fmt.Sprintf("; no log shows that %s has received it", l.Message.To)
+		}
+		log.Lines = append(log.Lines, document.LogLine{Number: l.Pos.Line, Text: text, Strong: standsOut(&l.Event)})
 	}
 }
 

@@ -26,6 +26,8 @@ type scan struct {
 	downs    []span                   // the times in which peers were down; without an end if they were not started again
 	lives    map[int]*life            // of each peer
 	entries  map[*history.Hold]*entry // of the holds that are not over
+
+	unacknowledged map[trace.MessageID]bool // the messages whose link ended before their acknowledgement
 }
 
 // life is what is known of a peer so far.
@@ -116,6 +118,7 @@ type wish struct {
 // scanRun reads a run.
 func scanRun(m *history.Merger) *scan {
 	s := &scan{peers: m.Peers(), locks: map[string]*scannedLock{}, files: map[string]*extent{}, lives: map[int]*life{}, entries: map[*history.Hold]*entry{}}
+	s.unacknowledged = map[trace.MessageID]bool{}
 	for e, c := range history.Holds(m.Events()) {
 		s.event(e)
 		s.request(e)
@@ -166,6 +169,10 @@ func (s *scan) event(e *history.Merged) {
 	case trace.Send, trace.Receive:
 		if e.Lock != "" {
 			s.lock(e.Lock).message(e)
+		}
+	case trace.Drop:
+		if e.Unacknowledged() {
+			s.unacknowledged[e.Message.ID] = true
 		}
 	}
 }

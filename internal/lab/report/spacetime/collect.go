@@ -24,6 +24,8 @@ type collector struct {
 	seq    int
 	end    time.Time // the last event of all
 	until  time.Time // the end of the hold of Path, once it has been seen
+
+	unacknowledged map[*arrow]time.Time // when the sender has given each of these up
 }
 
 // peer is what a collector knows of one.
@@ -34,7 +36,12 @@ type peer struct {
 	waiting *bar
 	holding []stay // one, or several that share the lock
 	away    *bar   // down or unborn
+	ended   bool   // its last event is a stop or a crash
+	gaps    bool   // events are missing in its trace
 }
+
+// recordedUntil reports whether the trace of the peer has all its events up to a moment.
+func (p *peer) recordedUntil(t time.Time) bool { return !p.gaps && (p.ended || p.at.After(t)) }
 
 // stay is the bar of a stay that lasts.
 type stay struct {
@@ -56,6 +63,8 @@ func newCollector(names []algo.PeerName, o Options) *collector {
 	c := &collector{
 		Options: o, locks: map[string]bool{}, column: map[algo.PeerName]int{}, flying: map[trace.MessageID]flight{},
 		t: &Timeline{lock: o.Lock, begin: o.Begin, origin: cmp.Or(o.Origin, "the beginning"), path: o.Path, traces: len(names)},
+
+		unacknowledged: map[*arrow]time.Time{},
 	}
 	for _, name := range names {
 		c.who(name)
@@ -82,6 +91,8 @@ func (c *collector) add(e *history.Merged, change history.Change) {
 		c.t.lock = cmp.Or(c.t.lock, e.Lock)
 	}
 	p := c.peers[e.Who]
+	p.ended = e.Kind == trace.Stop || e.Kind == trace.Crash
+	p.gaps = p.gaps || e.Gap != ""
 	if c.t.begin.IsZero() {
 		c.t.begin = e.At
 	}
@@ -282,14 +293,28 @@ func (c *collector) receive(st *step, e *history.Merged, told bool) bool {
 	return true
 }
 
-// drop notes that a message was discarded. Where it was sent says so; when the
-// link found out does not matter. If its receiver had taken it before, as an
-// event that comes later may show, it has arrived.
+// drop notes that a peer has given a message up. The arrow shows that where the message was sent.
 func (c *collector) drop(e *history.Merged) bool {
-	if f, ok := c.flying[e.Message.ID]; ok {
+	f, flying := c.flying[e.Message.ID]
+	switch {
+	case !flying || !f.kept:
+	case e.Unacknowledged():
+		c.unacknowledged[f.arrow] = e.At
+	default:
 		f.arrow.fate = dropped
 	}
 	return false
+}
+
+// judgeUnacknowledged calls an unacknowledged message dropped if the trace of its receiver shows
+// that it has not arrived. Without such a trace, nobody knows.
+func (c *collector) judgeUnacknowledged() {
+	for a, linkEnded := range c.unacknowledged {
+		traced := a.to < len(c.peers)
+		if a.fate == onItsWay && traced && c.peers[a.to].recordedUntil(linkEnded) {
+			a.fate = dropped
+		}
+	}
 }
 
 // finish closes what is open and leaves out what has turned out to be after
@@ -305,6 +330,7 @@ func (c *collector) finish() *Timeline {
 			}
 		}
 	}
+	c.judgeUnacknowledged()
 	t := c.t
 	if c.Path != nil && !c.until.IsZero() {
 		for _, st := range t.steps {

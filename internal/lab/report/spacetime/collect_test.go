@@ -223,6 +223,52 @@ func TestTurnsStandApart(t *testing.T) {
 	}
 }
 
+// An unacknowledged message is called dropped only if the trace of its receiver shows that.
+func TestFateOfUnacknowledgedMessage(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		then string // the events after the send
+		want fate
+	}{
+		{"received before the link ends", "start receive give-up stop", received},
+		{"received after the link ends", "start give-up receive stop", received},
+		{"the receiver was killed", "start crash give-up", dropped},
+		{"the receiver goes on without it", "start give-up request", dropped},
+		{"the receiver discards it", "start discard give-up", dropped},
+		{"the trace of the receiver ends early", "start request give-up", onItsWay},
+		{"the trace of the receiver lacks its beginning", "give-up stop", onItsWay},
+		{"the receiver has no trace", "give-up", onItsWay},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := newScript()
+			s.event("a", 1, trace.Event{Kind: trace.Start})
+			m := s.send("a", "b", 2, "token")
+			for word := range strings.FieldsSeq(c.then) {
+				switch word {
+				case "give-up":
+					s.event("a", 2, trace.Event{Kind: trace.Drop, Message: m})
+				case "receive":
+					s.receive(m, 3)
+				case "discard":
+					s.event("b", 3, trace.Event{Kind: trace.Drop, Message: m})
+				case "start":
+					s.event("b", 1, trace.Event{Kind: trace.Start})
+				default:
+					s.event("b", 4, trace.Event{Kind: trace.Kind(word)})
+				}
+			}
+
+			arrows := collect(t, merge(s.run), Options{}).arrows
+			if len(arrows) != 1 {
+				t.Fatalf("%d arrows, want 1", len(arrows))
+			}
+			if got := arrows[0].fate; got != c.want {
+				t.Errorf("fate %d, want %d", got, c.want)
+			}
+		})
+	}
+}
+
 // TestFates tells apart what becomes of messages.
 func TestFates(t *testing.T) {
 	tl := collect(t, merge(small().run), Options{})
