@@ -2,5 +2,5 @@
 
 package exit
 
-// ignoreTerminal does nothing where a terminal stops no process.
-func ignoreTerminal() {}
+// IgnoreTerminal does nothing where a terminal stops no process.
+func IgnoreTerminal() {}
