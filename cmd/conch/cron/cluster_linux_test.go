@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -39,6 +41,23 @@ func TestDeniedRunnerExits(t *testing.T) {
 	runner.Await("take on the locks shop/*")
 }
 
+func TestLinesInheritNoIgnoredSignal(t *testing.T) {
+	status, err := os.ReadFile("/proc/self/status")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ignored := regexp.MustCompile(`SigIgn:\s*(\w+)`).FindSubmatch(status)[1]
+
+	const line = "DUE set -- $(grep SigIgn /proc/self/status); echo ignores $2"
+	runner := withMissedRuns(t, "# conch: locked", line, "# conch: bare --overlap", line).conch("cron shop tab")
+	for _, job := range []string{"shop/locked", "shop/bare"} {
+		runner.Await(job + ": ignores ")
+		if !strings.Contains(runner.Printed(), fmt.Sprintf("%s: ignores %s", job, ignored)) {
+			t.Errorf("%s must ignore only the signals %s, as this test does:\n%s", job, ignored, runner.Printed())
+		}
+	}
+}
+
 // BenchmarkScaleCron measures real minutes in which all lines are due, with three voters and two runners.
 func BenchmarkScaleCron(b *testing.B) {
 	for _, lines := range []int{0, 20, 200} {
@@ -47,9 +66,7 @@ func BenchmarkScaleCron(b *testing.B) {
 }
 
 func measureMinutes(b *testing.B, lines int) {
-	m := newMember(b, "a", "init")
-	second, third := newMember(b, "b", "join", m.conch("invite").Line()), newMember(b, "c", "join", m.conch("invite").Line())
-	m.awaitVoters()
+	m, second, third := newVoters(b)
 	text := "0 0 29 2 * true\n"
 	for i := range lines {
 		text += fmt.Sprintf("# conch: %d\n* * * * * echo >>starts\n", i)
@@ -64,16 +81,16 @@ func measureMinutes(b *testing.B, lines int) {
 	usage := func() (cpu, written float64) {
 		for _, p := range []*child.Process{active, standby, m.peer, second.peer, third.peer} {
 			for field := range 4 { // Its own time and that of its children, in hundredths of a second.
-				cpu += m.proc(p, "stat", ")", 11+field) / 100
+				cpu += m.proc(p.Process.Pid, "stat", ")", 11+field) / 100
 			}
 		}
-		return cpu, m.proc(third.peer, "io", "\nwrite_bytes:", 0)
+		return cpu, third.written()
 	}
 	const margin = 2 * time.Second
 	due := time.Now().Add(5 * margin).Truncate(time.Minute).Add(time.Minute)
 	<-time.After(time.Until(due) - margin)
 	cpuBefore, writtenBefore := usage()
-	childFaults, latest := m.proc(standby, "stat", ")", 8), time.Duration(0)
+	childFaults, latest := m.proc(standby.Process.Pid, "stat", ")", 8), time.Duration(0)
 	for b.Loop() {
 		m.must(os.WriteFile(starts, nil, 0o600))
 		<-time.After(time.Until(due) + time.Minute - margin)
@@ -83,14 +100,70 @@ func measureMinutes(b *testing.B, lines int) {
 		}
 		latest, due = max(latest, info.ModTime().Sub(due)), due.Add(time.Minute)
 	}
-	if m.proc(standby, "stat", ")", 8) != childFaults {
+	if m.proc(standby.Process.Pid, "stat", ")", 8) != childFaults {
 		b.Error("the standby has started a process")
 	}
 	cpu, written := usage()
 	b.ReportMetric(latest.Seconds(), "s-to-last-start")
 	b.ReportMetric((cpu-cpuBefore)/float64(b.N), "cpu-s/minute")
 	b.ReportMetric((written-writtenBefore)/float64(b.N)*24*60/1e6, "voter-MB/day")
-	b.ReportMetric(m.proc(active, "status", "VmRSS:", 0)*1024/1e6, "idle-MB")
+	b.ReportMetric(m.proc(active.Process.Pid, "status", "VmRSS:", 0)*1024/1e6, "idle-MB")
+}
+
+// BenchmarkScaleRunningJob measures a minute of a job that only sleeps, with three voters. The job is alone,
+// because a voter combines the writes of renewals that arrive together.
+func BenchmarkScaleRunningJob(b *testing.B) {
+	m, _, third := newVoters(b)
+	m.fillHistory("shop/long")
+	m.write("# conch: long\n* * * * * echo begun; exec sleep 600")
+	runner := m.conch("cron shop tab --drain 1h")
+	runner.Await("this machine is active")
+	<-time.After(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)))
+	runner.Await("shop/long: begun")
+
+	// A runner that drains runs no check, so all further writes are the job's.
+	m.must(runner.Process.Signal(syscall.SIGTERM))
+	runner.Await("stopping")
+	<-time.After(5 * time.Second) // The minute then begins halfway between two renewals.
+
+	before := third.written()
+	for b.Loop() {
+		<-time.After(time.Minute)
+	}
+	b.ReportMetric((third.written()-before)/float64(b.N)*60/1e6, "voter-MB/hour")
+	b.ReportMetric(m.memoryBelow(runner.Process.Pid)/1e6, "job-MB")
+
+	m.must(runner.Process.Signal(syscall.SIGQUIT))
+	runner.Exits(0)
+}
+
+// written returns the bytes that the peer has passed to write calls. That includes its few messages. The
+// counter write_bytes would be too high, because it counts a whole folio of the page cache for each page.
+func (m *machine) written() float64 { return m.proc(m.peer.Process.Pid, "io", "wchar:", 0) }
+
+// memoryBelow returns the bytes that the descendants of a process use, without the programs' shared code.
+func (m *machine) memoryBelow(pid int) (bytes float64) {
+	lists, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
+	m.must(err)
+	for _, list := range lists {
+		text, err := os.ReadFile(list)
+		m.must(err)
+		for field := range strings.FieldsSeq(string(text)) {
+			descendant, err := strconv.Atoi(field)
+			m.must(err)
+			bytes += m.proc(descendant, "status", "RssAnon:", 0)*1024 + m.memoryBelow(descendant)
+		}
+	}
+	return bytes
+}
+
+// newVoters returns a cluster of three when all of them vote.
+func newVoters(b *testing.B) (first, second, third *machine) {
+	first = newMember(b, "a", "init")
+	second = newMember(b, "b", "join", first.conch("invite").Line())
+	third = newMember(b, "c", "join", first.conch("invite").Line())
+	first.awaitVoters()
+	return first, second, third
 }
 
 func (m *machine) awaitVoters() {
@@ -116,8 +189,8 @@ func (m *machine) fillHistory(job string) {
 }
 
 // proc returns a number from a file of a process in /proc: the given field after a mark.
-func (m *machine) proc(p *child.Process, file, mark string, field int) float64 {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.Process.Pid, file))
+func (m *machine) proc(pid int, file, mark string, field int) float64 {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	m.must(err)
 	_, rest, _ := strings.Cut(string(text), mark)
 	n, err := strconv.ParseFloat(strings.Fields(rest)[field], 64)
