@@ -27,6 +27,17 @@ func (w *impatient) resume() (dropped int) {
 	return dropped
 }
 
+// await waits for a stalled write, but no longer than stallTime.
+func (w *impatient) await() {
+	if w.pending == nil {
+		return
+	}
+	select {
+	case <-w.pending:
+	case <-time.After(stallTime):
+	}
+}
+
 func (w *impatient) Write(p []byte) (int, error) {
 	if w.pending != nil {
 		w.dropped++

@@ -15,15 +15,21 @@ import (
 )
 
 // teller is how conch lock, conch hold and conch lead speak on stderr: in text or, with --json, in events.
-type teller struct{ cmd *cobra.Command }
+type teller struct {
+	cmd      *cobra.Command
+	toRunner func(show.Event) // prints an event for the log of conch cron; nil without a runner
+}
 
 // tell prints an event or, without --json, its message.
 func (t teller) tell(e show.Event) {
-	if exit.JSON(t.cmd) {
+	switch {
+	case t.toRunner != nil:
+		t.toRunner(show.Event{Kind: "warning", Message: e.Message})
+	case exit.JSON(t.cmd):
 		e.Print(t.cmd.ErrOrStderr())
-		return
+	default:
+		fmt.Fprintf(t.cmd.ErrOrStderr(), "conch %s: %s\n", t.cmd.Name(), e.Message)
 	}
-	fmt.Fprintf(t.cmd.ErrOrStderr(), "conch %s: %s\n", t.cmd.Name(), e.Message)
 }
 
 // say prints a warning.

@@ -64,7 +64,7 @@ func TestShutdownDoesNotWaitForAbsentPeer(t *testing.T) {
 func TestRunningMachineWaitsForAbsentPeer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		o := lockOptions{reserve: reserveFlags{lease: 5 * time.Minute}, teller: teller{Lock()}}
+		o := lockOptions{reserve: reserveFlags{lease: 5 * time.Minute}, teller: teller{cmd: Lock()}}
 		err := o.unlessShutdown("x", func() error {
 			<-time.After(4 * time.Minute)
 			return io.EOF

@@ -105,6 +105,19 @@ func (a audience) recipients() (direct, spared []process) {
 	return direct, spared
 }
 
+// ownGroups returns the processes that have left the group, and whose parent dies of the signal without
+// telling them. The usual one is timeout, which stays in the group only if it replaces the shell.
+func (a audience) ownGroups(direct []process) (found []process) {
+	signalled := pids(direct)
+	for _, p := range a.job {
+		parentDies := slices.Contains(signalled, p.parent) && a.reactions[p.parent] == unhandled
+		if p.group != a.group && parentDies {
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
 func (a audience) mayNoticeRepeat(p process) bool {
 	return p.hidden || p.group != a.group || a.reactions[p.pid] == traps || a.reactions[p.pid] == manages
 }

@@ -28,6 +28,9 @@ func attributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }
 
 func adopt() *tree { return &tree{strangers: make(map[int]bool)} }
 
+// sessionOf returns the tree of a session's leader, which also leads a group.
+func sessionOf(leader int) *tree { return &tree{group: leader} }
+
 func (t *tree) close() {}
 
 // again: the last of a group is not our child, and nothing tells when it ends.
