@@ -77,13 +77,19 @@ func showsRuns(t *testing.T, m *machine) {
 
 func TestLaptopHandsInTheAssignment(t *testing.T) {
 	m := newLaptop(t)
-	lines := commandsUnder(t, "README.md", "The assignment", 5)
-	for _, demo := range lines[:3] {
+	lines := commandsUnder(t, "README.md", "The assignment", 6)
+	demos, explain, report, crash := lines[:3], lines[3], lines[4], lines[5]
+	const show = " --html report.html; head -c 4 report.pdf; cat report.html"
+
+	for _, demo := range demos {
 		m.says(0, demo, "Verdict: sound.")
 	}
-	m.says(0, lines[3], "enters with fencing token")
-	m.says(0, lines[4]+" --html report.html; head -c 4 report.pdf; cat report.html",
-		"%PDF", "Your Name", "example.org/you/conch", "Serf finds peers", "The crash.", "Appendix: the logs of run 3")
+	m.says(0, explain, "enters with fencing token", "every peer has replied")
+	m.says(0, report+show, "%PDF", "Your Name", "example.org/you/conch", "Ricart and A. K. Agrawala", "Serf finds peers", "Appendix: the logs of run 3")
+
+	// The next step is relay, with a crash.
+	m.says(0, crash, "Verdict: sound.")
+	m.says(0, "conch report runs/crash --assignment -o report.pdf"+show, "%PDF", "of relay", "The crash.")
 }
 
 func TestLaptopStudiesByHand(t *testing.T) {
