@@ -80,7 +80,7 @@ func TestHelp(t *testing.T) {
 	if code != exit.OK {
 		t.Fatalf("exit %d", code)
 	}
-	for _, want := range []string{"Start here:", "Use locks:", "conch help embedded", "demo", "peer", "check", "explain", "completion"} {
+	for _, want := range []string{"Run jobs:", "Use locks:", "conch help embedded", "demo", "peer", "check", "explain", "completion"} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("help does not say %q:\n%s", want, stdout)
 		}
