@@ -14,7 +14,8 @@ func TestAdviceForALine(t *testing.T) {
 		failed  = "shop/a failed on web1 at 03:00 UTC (exit code 2). "
 		log     = "Look for its full output on web1, in the line's own log or else in that of conch cron. "
 		command = ", as that crontab's user: cd /srv && conch cron shop /etc/tab --rerun shop/a"
-		rerun   = "It is line 4 of its crontab. To run it again" + command
+		rerun   = "To run it again" + command
+		line    = "It is line 4 of its crontab. "
 		runners = "To see the machines that run conch cron: conch why shop/crontab"
 		stopped = "An active runner makes this check each minute. " + runners + ". If you have removed the crontab: conch jobs forget shop/crontab-check"
 	)
@@ -26,13 +27,13 @@ func TestAdviceForALine(t *testing.T) {
 		change      func(*view.Job)
 		full, brief string // the ends of the texts
 	}{
-		{"failed elsewhere", func(*view.Job) {}, failed + log + rerun, failed + "To see its runs: conch jobs shop/a --runs. " + log + rerun},
+		{"failed elsewhere", func(*view.Job) {}, failed + log + rerun, failed + "To see its runs: conch jobs shop/a --runs. " + log + line + rerun},
 		{"in another zone", func(j *view.Job) { j.Schedule = "0 12 * * * in Asia/Tokyo" }, "at 12:00 JST (exit code 2). " + log + rerun,
-			"at 12:00 JST (exit code 2). To see its runs: conch jobs shop/a --runs. " + log + rerun},
+			"at 12:00 JST (exit code 2). To see its runs: conch jobs shop/a --runs. " + log + line + rerun},
 		{"in an unknown zone", func(j *view.Job) { j.Schedule = "0 12 * * * in Moon/Base" }, failed + log + rerun, rerun},
 		{"last attempt for its time", func(j *view.Job) { j.Attempts, j.AttemptsUsed, j.Next = 1, 1, now.Add(time.Minute) },
 			failed + "Its next run is due at 03:01 UTC. " + log + rerun, rerun},
-		{"overdue", overdue, runners + ". If you have removed its line: conch jobs forget shop/a. It is line 4 of its crontab. To run it now" + command,
+		{"overdue", overdue, runners + ". If you have removed its line: conch jobs forget shop/a. To run it now" + command,
 			"it was due at 01:00 UTC, and has never succeeded. See conch jobs shop/a"},
 		{"outside the prefix", func(j *view.Job) { j.Name = "a" }, "--rerun /a", "--rerun /a"},
 		{"cut paths", func(j *view.Job) { j.Crontab.File, j.Crontab.Dir = ".../tab", ".../srv" }, "cd DIR && conch cron shop FILE --rerun shop/a", "FILE --rerun shop/a"},

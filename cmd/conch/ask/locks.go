@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/jobs/runners"
 	"github.com/conchlock/conch/view"
 )
 
@@ -86,8 +87,8 @@ func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 				return o.encode(out, seen)
 			}
 			var key, text strings.Builder
-			o.print(&key, sight{still(seen.View), stillJobs(seen.Jobs)})
-			o.print(&text, seen)
+			o.print(&key, sight{still(seen.View), stillJobs(seen.Jobs)}, nil)
+			o.print(&text, seen, runners.Find(ctx, c.Look, seen.jobs()))
 			s.show(key.String(), text.String())
 			return nil
 		})
@@ -100,8 +101,13 @@ func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 	if o.json {
 		return o.encode(out, seen)
 	}
-	o.print(show.Fit(out), seen)
-	return nil
+	o.print(show.Fit(out), seen, runners.Find(ctx, c.Look, seen.jobs()))
+
+	// A lock that is in use or remembers something has the name that the user means.
+	if len(v.Locks) > 0 {
+		return nil
+	}
+	return exit.SuggestWholeName(cmd, c, o.lock, nil)
 }
 
 // lookWithJobs returns the view of a lock, or of all, and their jobs if those are wanted. It asks for
@@ -168,6 +174,9 @@ type sight struct {
 	Jobs *view.Jobs `json:"jobs,omitempty"` // Only conch why has it, with at most one job.
 }
 
+// jobs returns the job of the lock, or none.
+func (s sight) jobs() []view.Job { return cmp.Or(s.Jobs, new(view.Jobs)).Jobs }
+
 // complete adds the job to the view of a single lock.
 func (o *viewOptions) complete(ctx context.Context, c *client.Client, v *view.View) sight {
 	if o.lock == "" {
@@ -176,10 +185,9 @@ func (o *viewOptions) complete(ctx context.Context, c *client.Client, v *view.Vi
 	return sight{v, jobsBeside(ctx, c, o.lock)}
 }
 
-func (o *viewOptions) print(out io.Writer, seen sight) {
-	jobs := cmp.Or(seen.Jobs, new(view.Jobs))
-	o.write(out, seen.View, o.lock, jobs.Jobs...)
-	show.WhyJob(out, jobs)
+func (o *viewOptions) print(out io.Writer, seen sight, crontabs runners.Crontabs) {
+	o.write(out, seen.View, o.lock, seen.jobs()...)
+	show.WhyJob(out, cmp.Or(seen.Jobs, new(view.Jobs)), crontabs)
 }
 
 // encode prints JSON, in one line if more will follow.

@@ -44,7 +44,7 @@ held by migrate at peer b for 1s; reserved for another 21m by build-17
 func TestLeaseDoesNotWidenJobs(t *testing.T) {
 	table := func(j view.Job) string {
 		var out strings.Builder
-		if err := Jobs(&out, &view.Jobs{Jobs: []view.Job{j}}); err != nil {
+		if err := Jobs(&out, &view.Jobs{Jobs: []view.Job{j}}, nil); err != nil {
 			t.Fatal(err)
 		}
 		return out.String()
@@ -55,7 +55,7 @@ func TestLeaseDoesNotWidenJobs(t *testing.T) {
 	if got := table(j); got != plain {
 		t.Errorf("got\n%swant\n%s", got, plain)
 	}
-	j.State, j.Running = view.JobOK, nil
+	j.State, j.Running, j.Success = view.JobOK, nil, new(view.Run)
 	if got := table(j); !strings.Contains(got, "  ok, reserved  ") {
 		t.Errorf("a job that has to wait:\n%s", got)
 	}

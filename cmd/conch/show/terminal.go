@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"os"
+	"strings"
 
 	"golang.org/x/term"
 
@@ -39,8 +40,8 @@ func Colours(out io.Writer) bool {
 	return Redraws(out) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }
 
-// Fit returns a writer that breaks long lines at words where out is a terminal. Text ends with
-// a newline.
+// Fit returns a writer that breaks long lines at words where out is a terminal, apart from commands; see
+// CommandIndent. Text ends with a newline.
 func Fit(out io.Writer) io.Writer {
 	if width := Columns(out); width > 0 {
 		return &fitted{out: out, width: width}
@@ -57,10 +58,23 @@ type fitted struct {
 func (f *fitted) Write(p []byte) (int, error) {
 	f.line = append(f.line, p...)
 	end := bytes.LastIndexByte(f.line, '\n') + 1
-	text := words.Wrap(string(f.line[:end]), f.width)
+	var text strings.Builder
+	for line := range strings.Lines(string(f.line[:end])) {
+		if !isCommand(line) {
+			line = words.Wrap(line, f.width)
+		}
+		text.WriteString(line)
+	}
 	f.line = f.line[end:]
-	if _, err := io.WriteString(f.out, text); err != nil {
+
+	if _, err := io.WriteString(f.out, text.String()); err != nil {
 		return 0, err
 	}
 	return len(p), nil
+}
+
+// isCommand tells a command from a row of a table whose first column is empty, which has a wider indent.
+func isCommand(line string) bool {
+	rest, indented := strings.CutPrefix(line, CommandIndent)
+	return indented && !strings.HasPrefix(rest, " ")
 }

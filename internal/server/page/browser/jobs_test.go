@@ -12,10 +12,37 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/text/cronname"
 )
 
 // withPast starts a cluster as users do, and gives it the jobs of testdata/past. The page is that of web1.
 func withPast(t *testing.T, jobs int) *operated {
+	t.Helper()
+	return restored(t, fmt.Sprint("-jobs ", jobs), "newsletter")
+}
+
+// withCrontab is withPast for the lines of the crontab shop. Its runners are stand-ins with the label and the
+// note of real ones, because all peers are on one machine. The file has changed since web1 became active.
+func withCrontab(t *testing.T) *operated {
+	t.Helper()
+	o := restored(t, "-crontab shop", "shop/newsletter")
+	label := func(host, version string) string {
+		return cronname.Runner{Who: "shop@" + host, Version: version}.Label()
+	}
+	note := cronname.Note{Minute: time.Now(), Version: "4be21c"}.Encode()
+	o.background("lead", "shop/crontab", "--addr", "unix:"+filepath.Join(o.dir, "web1"), "--label", label("web1", "90f3a7"),
+		"--", "sh", "-c", `"$0" note set shop/crontab "$1" && exec sleep 1000`, conch, string(note))
+	o.says("#crontabs", "is active on web1. It uses version 4be21c. There is no standby.")
+
+	for _, host := range []string{"web2", "web3"} {
+		o.hold(host, "lead", "shop/crontab", label(host, "4be21c"))
+	}
+	o.says("#crontabs", "Standing by: web2 and web3 with version 4be21c.")
+	return o
+}
+
+// restored starts the cluster with the jobs that testdata/past prints with some flags, and pauses one of them.
+func restored(t *testing.T, flags, paused string) *operated {
 	t.Helper()
 	if browser == nil {
 		t.Skip("there is no Chromium in PATH")
@@ -36,8 +63,8 @@ func withPast(t *testing.T, jobs int) *operated {
 	o.b, o.c = join("web2"), join("web3")
 	o.says("#health", "survives 1 failure")
 	o.says("#health h2", "All is well.")
-	o.shell(fmt.Sprintf("past -jobs %d >backup && conch restore backup", jobs))
-	o.shell("conch jobs pause newsletter --by deploy@web2 --reason 'the mail server is being moved'")
+	o.shell("past " + flags + " >backup && conch restore backup")
+	o.shell("conch jobs pause " + paused + " --by deploy@web2 --reason 'the mail server is being moved'")
 	o.says("#states", "1 paused")
 	return o
 }
@@ -186,13 +213,23 @@ func TestOutputOfFailedJob(t *testing.T) {
 	o.fits("history-output")
 }
 
+// The page shows the version that each runner uses, and that a job has not run yet.
+func TestRunners(t *testing.T) {
+	t.Parallel()
+	o := withCrontab(t)
+	o.says("#lock", "shop@web2 with version 4be21c")
+	o.wait(`!/90f3a7|queued with/.test(document.body.innerText)`)
+	o.wait(`document.querySelector('[data-job="shop/sync-prices"]').closest("tr").querySelector(".badge.plain + span")?.innerText == "no run yet"`)
+	o.fits("runners")
+}
+
 // The page lists the lines of a crontab before they run, and its command for a rerun works with an odd path.
 func TestCrontab(t *testing.T) {
 	t.Parallel()
 	o := withPast(t, 8)
-	file, daily := filepath.Join(o.dir, "it's <b>"), fmt.Sprintf("0 %d * * * ", time.Now().UTC().Add(-3*time.Hour).Hour())
+	file, daily := filepath.Join(o.dir, "it's <b>"), fmt.Sprintf("0 %d * * * ", time.Now().UTC().Add((9-3)*time.Hour).Hour()) // three hours ago in Tokyo
 	write := func(text string) { o.shell(`printf %s "$2" >new && mv new "$1"`, file, text) }
-	lines := "CRON_TZ=UTC\n# conch: report\n" + daily + "ls mended\n" + daily + "./sync\n"
+	lines := "CRON_TZ=Asia/Tokyo\n# conch: report\n" + daily + "ls mended\n" + daily + "./sync\n"
 	write(lines + "# conch: former\n" + daily + "true\n")
 	runner := exec.CommandContext(t.Context(), conch, "cron", "shop", file)
 	runner.Dir, runner.Env = o.dir, append(os.Environ(), "CONCH_ADDR=unix:"+filepath.Join(o.dir, "web2"))
@@ -203,7 +240,7 @@ func TestCrontab(t *testing.T) {
 	o.says("#crontabs", "it's <b>) is active on ")
 	o.shell(`! conch cron shop "$1" --rerun report && conch cron shop "$1" --rerun former && touch mended`, file)
 	o.says("#jobs", "it's <b>:4")
-	o.says("#jobs", "conch ask shop/crontab")
+	o.says("#jobs", "--rerun shop/report")
 	write(lines)
 	o.says("#states", "1 retired")
 	o.wait(`!document.querySelector('[data-job="shop/former"]')`)
@@ -213,6 +250,9 @@ func TestCrontab(t *testing.T) {
 
 	o.follow("job/shop%2Freport")
 	o.says("#job", file+":3")
+	o.says("#job .advice", " JST (")
+	o.says("#runs tbody tr", "GMT+9")
+	o.wait(`!document.querySelector("#job").innerText.includes("conch ask")`) // There is no standby.
 	o.fits("crontab-job")
 	o.obey("--rerun")
 	o.says("#runs tbody tr", "succeeded")

@@ -33,9 +33,9 @@ func TestDocsOfJobs(t *testing.T) {
 	if !*rewrite {
 		t.Skip("run it with -rewrite")
 	}
-	o := withPast(t, 8)
+	o := withCrontab(t)
 	o.illustrate("ui/overview.png", "#jobs", 11)
-	o.follow("job/nightly-report")
+	o.follow("job/shop%2Fnightly-report")
 	o.says("#runs", "no success")
 	o.illustrate("ui/runs.png", "#runs tbody tr:nth-child(6)", 0)
 }

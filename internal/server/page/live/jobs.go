@@ -2,8 +2,10 @@ package live
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/conchlock/conch/internal/jobs/runners"
 	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/view"
 )
@@ -15,14 +17,23 @@ type Digest struct {
 	Pause      string    `json:"pause,omitempty"` // by whom, for how long and why
 	Next       time.Time `json:"next,omitzero"`
 	FailureEnd time.Time `json:"failure_end,omitzero"` // zero if only the start is known
+	NoRun      bool      `json:"no_run,omitempty"`     // The record has no run.
+	Headline   string    `json:"headline,omitempty"`   // only if a run gives no sign of life
+	Zone       string    `json:"zone,omitempty"`       // of the job's line in its crontab, as in the IANA database
 	// These are the machines of the job's runs.
 	SucceededOn string `json:"succeeded_on,omitempty"`
 	FailedOn    string `json:"failed_on,omitempty"`
 	RunningOn   string `json:"running_on,omitempty"`
 }
 
-func digest(j view.Job, now time.Time) Digest {
-	d := Digest{Advice: j.Advice(now), Next: j.NextRun()}
+func digest(j view.Job, crontabs runners.Crontabs, now time.Time) Digest {
+	d := Digest{Advice: crontabs.Advice(&j, now), Next: j.NextRun(), NoRun: !j.HasRun()}
+	if local := j.In(now); local.Location() != now.Location() {
+		now, d.Zone = local, local.Location().String()
+	}
+	if j.Unknown != nil {
+		d.Headline = j.Headline(now)
+	}
 	if j.Success != nil {
 		d.SucceededOn = j.Success.Host()
 	}
@@ -52,9 +63,14 @@ func jobsOf(s Source) question {
 		if err != nil {
 			list = view.Jobs{Incomplete: err.Error()}
 		}
-		n := News{Jobs: &list, Crontabs: list.DescribeCrontabs(), Digests: make(map[string]Digest, len(list.Jobs))}
+		n := News{Jobs: &list, Crontabs: runners.Find(ctx, s.Look, list.Jobs).Describe(list.Jobs), Digests: make(map[string]Digest, len(list.Jobs))}
 		for _, j := range list.Jobs {
-			n.Digests[j.Name] = digest(j, list.At.Local())
+			d := digest(j, nil, list.At.Local())
+			// All lines of a crontab have the same advice, so the list keeps only the command for a rerun.
+			if rerun := j.RerunLine("To run it again"); slices.Contains(d.Steps, rerun) {
+				d.Steps = []view.Action{rerun}
+			}
+			n.Digests[j.Name] = d
 		}
 		return n, err == nil
 	}
@@ -68,7 +84,7 @@ func historyOf(s Source, job string) question {
 		}
 		n := News{History: &history}
 		if j := history.Job; j != nil {
-			d := digest(*j, history.At.Local())
+			d := digest(*j, runners.Find(ctx, s.Look, []view.Job{*j}), history.At.Local())
 			if j.State != view.JobPaused && j.State != view.JobRetired { // Nothing starts such a job.
 				d.Steps = append(d.Steps, j.StopEverywhere())
 			}

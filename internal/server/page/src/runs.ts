@@ -2,19 +2,19 @@ import type { Entry, Result } from "./cluster.js";
 import { h, s } from "./dom.js";
 import { badge } from "./rows.js";
 import type { Cell, Row } from "./table.js";
-import { date, runTime } from "./words.js";
+import { type DateWriter, runTime } from "./words.js";
 
 const tones: Record<Result, string> = { "succeeded": "good", "failed": "bad", "running": "busy", "unknown": "plain", "no success": "warn" };
 const maxGap = 1000; // view.MaxMissed
 
 // runRows lists the entries of a history, the latest first.
-export function runRows(runs: Entry[]): Row[] {
+export function runRows(runs: Entry[], date: DateWriter): Row[] {
   return runs.map((run: Entry): Row => ({
     name: `${run.result} ${run.at} ${run.key}`,
     words: "",
     head: (): Cell => [date(run.at)],
     cells: (): Cell[] => [
-      [badge(tones[run.result] ?? "plain", run.result), h("span", {}, detail(run))],
+      [badge(tones[run.result] ?? "plain", run.result), h("span", {}, detail(run, date))],
       [took(run)],
       run.machine ? [h("span", { title: run.by }, run.machine)] : [],
       [h("span", { class: "dim" }, run.key)],
@@ -26,7 +26,7 @@ function took(run: Entry): string {
   return run.took > 0 || run.result === "succeeded" ? runTime(run.took) : "";
 }
 
-function detail({ result, count = 1, last, exit_code, error = "" }: Entry): string {
+function detail({ result, count = 1, last, exit_code, error = "" }: Entry, date: DateWriter): string {
   if (result === "no success") {
     return count > 1 && last ? `${count}${count >= maxGap ? " or more" : ""} times, until ${date(last)}` : "";
   }
@@ -37,7 +37,7 @@ function detail({ result, count = 1, last, exit_code, error = "" }: Entry): stri
 
 // chart draws a bar for each run, as high as its duration. A gap or a failure has a band of the
 // full height, so that it shows however short it was.
-export function chart(runs: Entry[]): Node[] {
+export function chart(runs: Entry[], date: DateWriter): Node[] {
   if (runs.length < 2) {
     return [];
   }
@@ -46,7 +46,7 @@ export function chart(runs: Entry[]): Node[] {
   let used = 0;
   const columns = runs.map((run: Entry): Node => {
     used += slotsOf(run);
-    return column(run, (used - slotsOf(run) / 2) / slots, (slotsOf(run) - 0.25) / Math.max(slots, 12), run.took / top);
+    return column(run, date, (used - slotsOf(run) / 2) / slots, (slotsOf(run) - 0.25) / Math.max(slots, 12), run.took / top);
   });
   const grid = ["0%", "50%", "100%"].map((y: string): Node => s("line", { x1: 0, x2: "100%", y1: y, y2: y }));
   const labels = (kind: string, texts: string[]): Node => h("div", { class: kind }, ...texts.map((text: string): Node => h("span", {}, text)));
@@ -66,11 +66,11 @@ function slotsOf(run: Entry): number {
 }
 
 // column takes its measures as fractions of the chart.
-function column(run: Entry, middle: number, width: number, height: number): Node {
+function column(run: Entry, date: DateWriter, middle: number, width: number, height: number): Node {
   const percent = (fraction: number): string => `${(100 * fraction).toFixed(2)}%`;
   const rect = (kind: string, high: number): Node => s("rect", { class: kind, x: percent(middle - width / 2), width: percent(width), y: percent(1 - high), height: percent(high) });
   return s("g", { class: tones[run.result] ?? "plain" },
-    s("title", {}, [date(run.at), run.result, detail(run), took(run), run.machine].filter(Boolean).join("\n")),
+    s("title", {}, [date(run.at), run.result, detail(run, date), took(run), run.machine].filter(Boolean).join("\n")),
     rect("band", 1),
     ...(took(run) ? [rect("bar", Math.max(height, 0.02))] : []),
     ...(run.result === "failed" ? [s("text", { x: percent(middle), y: -4 }, "✕")] : []),

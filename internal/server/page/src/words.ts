@@ -62,10 +62,20 @@ export function runTime(nanoseconds: number): string {
 }
 
 const dateParts: Intl.DateTimeFormatOptions = { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23", timeZoneName: "short" };
-const [thisYear, otherYear] = [new Intl.DateTimeFormat("en", dateParts), new Intl.DateTimeFormat("en", { ...dateParts, year: "numeric" })];
 
-// date writes a time in the zone of the browser, and names that zone.
-export function date(time: string): string {
-  const d = new Date(time);
-  return (d.getFullYear() === new Date().getFullYear() ? thisYear : otherYear).format(d);
+// DateWriter writes a time, and names its zone.
+export type DateWriter = (time: string) => string;
+
+// datesIn returns the DateWriter for a zone. Without a zone that the browser knows, it uses the browser's own.
+export function datesIn(timeZone?: string): DateWriter {
+  try {
+    const thisYear = new Intl.DateTimeFormat("en", { ...dateParts, timeZone });
+    const otherYear = new Intl.DateTimeFormat("en", { ...dateParts, timeZone, year: "numeric" });
+    return (time: string): string => {
+      const d = new Date(time);
+      return (d.getFullYear() === new Date().getFullYear() ? thisYear : otherYear).format(d);
+    };
+  } catch {
+    return datesIn();
+  }
 }

@@ -1,15 +1,15 @@
 import { h, s } from "./dom.js";
 import { badge } from "./rows.js";
-import { date, runTime } from "./words.js";
+import { runTime } from "./words.js";
 const tones = { "succeeded": "good", "failed": "bad", "running": "busy", "unknown": "plain", "no success": "warn" };
 const maxGap = 1000;
-export function runRows(runs) {
+export function runRows(runs, date) {
     return runs.map((run) => ({
         name: `${run.result} ${run.at} ${run.key}`,
         words: "",
         head: () => [date(run.at)],
         cells: () => [
-            [badge(tones[run.result] ?? "plain", run.result), h("span", {}, detail(run))],
+            [badge(tones[run.result] ?? "plain", run.result), h("span", {}, detail(run, date))],
             [took(run)],
             run.machine ? [h("span", { title: run.by }, run.machine)] : [],
             [h("span", { class: "dim" }, run.key)],
@@ -19,7 +19,7 @@ export function runRows(runs) {
 function took(run) {
     return run.took > 0 || run.result === "succeeded" ? runTime(run.took) : "";
 }
-function detail({ result, count = 1, last, exit_code, error = "" }) {
+function detail({ result, count = 1, last, exit_code, error = "" }, date) {
     if (result === "no success") {
         return count > 1 && last ? `${count}${count >= maxGap ? " or more" : ""} times, until ${date(last)}` : "";
     }
@@ -27,7 +27,7 @@ function detail({ result, count = 1, last, exit_code, error = "" }) {
     const how = code && (error.endsWith(code) ? code : `${code}: ${error}`);
     return (how || error) + (count > 1 ? `, ${count} in a row` : "");
 }
-export function chart(runs) {
+export function chart(runs, date) {
     if (runs.length < 2) {
         return [];
     }
@@ -36,7 +36,7 @@ export function chart(runs) {
     let used = 0;
     const columns = runs.map((run) => {
         used += slotsOf(run);
-        return column(run, (used - slotsOf(run) / 2) / slots, (slotsOf(run) - 0.25) / Math.max(slots, 12), run.took / top);
+        return column(run, date, (used - slotsOf(run) / 2) / slots, (slotsOf(run) - 0.25) / Math.max(slots, 12), run.took / top);
     });
     const grid = ["0%", "50%", "100%"].map((y) => s("line", { x1: 0, x2: "100%", y1: y, y2: y }));
     const labels = (kind, texts) => h("div", { class: kind }, ...texts.map((text) => h("span", {}, text)));
@@ -52,10 +52,10 @@ export function chart(runs) {
 function slotsOf(run) {
     return run.result === "no success" ? Math.min(run.count ?? 1, 5) : 1;
 }
-function column(run, middle, width, height) {
+function column(run, date, middle, width, height) {
     const percent = (fraction) => `${(100 * fraction).toFixed(2)}%`;
     const rect = (kind, high) => s("rect", { class: kind, x: percent(middle - width / 2), width: percent(width), y: percent(1 - high), height: percent(high) });
-    return s("g", { class: tones[run.result] ?? "plain" }, s("title", {}, [date(run.at), run.result, detail(run), took(run), run.machine].filter(Boolean).join("\n")), rect("band", 1), ...(took(run) ? [rect("bar", Math.max(height, 0.02))] : []), ...(run.result === "failed" ? [s("text", { x: percent(middle), y: -4 }, "✕")] : []));
+    return s("g", { class: tones[run.result] ?? "plain" }, s("title", {}, [date(run.at), run.result, detail(run, date), took(run), run.machine].filter(Boolean).join("\n")), rect("band", 1), ...(took(run) ? [rect("bar", Math.max(height, 0.02))] : []), ...(run.result === "failed" ? [s("text", { x: percent(middle), y: -4 }, "✕")] : []));
 }
 function roundUp(longest) {
     const unit = [86400e9, 3600e9, 600e9, 60e9, 10e9, 1e9, 100e6, 10e6].find((u) => 3 * u < longest) ?? 1e6;

@@ -44,8 +44,16 @@ export function runTime(nanoseconds) {
     return s > 60 && s < 3600 && s % 60 > 0 ? `${duration(s)}${s % 60}s` : duration(s);
 }
 const dateParts = { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23", timeZoneName: "short" };
-const [thisYear, otherYear] = [new Intl.DateTimeFormat("en", dateParts), new Intl.DateTimeFormat("en", { ...dateParts, year: "numeric" })];
-export function date(time) {
-    const d = new Date(time);
-    return (d.getFullYear() === new Date().getFullYear() ? thisYear : otherYear).format(d);
+export function datesIn(timeZone) {
+    try {
+        const thisYear = new Intl.DateTimeFormat("en", { ...dateParts, timeZone });
+        const otherYear = new Intl.DateTimeFormat("en", { ...dateParts, timeZone, year: "numeric" });
+        return (time) => {
+            const d = new Date(time);
+            return (d.getFullYear() === new Date().getFullYear() ? thisYear : otherYear).format(d);
+        };
+    }
+    catch {
+        return datesIn();
+    }
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/peer/audit"
 	"github.com/conchlock/conch/internal/peer/records"
+	"github.com/conchlock/conch/view"
 )
 
 type job struct {
@@ -25,33 +26,52 @@ type job struct {
 	// story has a letter for each scheduled time, up to the present: s for a success, f for a failure,
 	// and - for no run.
 	story string
+	line  view.Crontab // zero unless conch cron starts the job
 }
 
 func main() {
 	n := flag.Int("jobs", 8, "number of jobs, at least 8")
+	crontab := flag.String("crontab", "", "make the jobs the lines of a crontab with this `name`")
 	flag.Parse()
 	// Every run is over by now, and no other is due during a test.
 	daily := func(ago time.Duration) string { return fmt.Sprintf("0 %d * * *", time.Now().UTC().Add(-ago).Hour()) }
 	good := func(n int) string { return strings.Repeat("s", n) }
 	jobs := []job{
-		{"nightly-report", daily(time.Hour), 6 * time.Minute, good(31) + "---" + good(22) + "-" + good(4) + "f"},
-		{"sync-prices", daily(3 * time.Hour), 40 * time.Second, good(20) + "-"},
-		{"newsletter", daily(2 * time.Hour), time.Minute, good(3)},
-		{"db-backup", daily(8 * time.Hour), 20 * time.Minute, good(100)},
-		{"cleanup", daily(6 * time.Hour), time.Second, good(9) + "f" + good(5)},
-		{"invoices", daily(4 * time.Hour), time.Minute, good(10)},
-		{"reindex", daily(5 * time.Hour), time.Minute, good(10)},
-		{"renew-certificates", daily(12 * time.Hour), time.Second, good(1)},
+		{name: "nightly-report", cron: daily(time.Hour), took: 6 * time.Minute, story: good(31) + "---" + good(22) + "-" + good(4) + "f"},
+		{name: "sync-prices", cron: daily(3 * time.Hour), took: 40 * time.Second, story: good(20) + "-"},
+		{name: "newsletter", cron: daily(2 * time.Hour), took: time.Minute, story: good(3)},
+		{name: "db-backup", cron: daily(8 * time.Hour), took: 20 * time.Minute, story: good(100)},
+		{name: "cleanup", cron: daily(6 * time.Hour), took: time.Second, story: good(9) + "f" + good(5)},
+		{name: "invoices", cron: daily(4 * time.Hour), took: time.Minute, story: good(10)},
+		{name: "reindex", cron: daily(5 * time.Hour), took: time.Minute, story: good(10)},
+		{name: "renew-certificates", cron: daily(12 * time.Hour), took: time.Second, story: good(1)},
 	}
 	for i := len(jobs); i < *n; i++ {
 		story := "ss"
 		if i%100 == 0 {
 			story = "sff"
 		}
-		jobs = append(jobs, job{fmt.Sprintf("tenant-%03d/export", i), daily(2 * time.Hour), time.Minute, story})
+		jobs = append(jobs, job{name: fmt.Sprintf("tenant-%03d/export", i), cron: daily(2 * time.Hour), took: time.Minute, story: story})
+	}
+	if *crontab != "" {
+		jobs = asLines(jobs, *crontab)
 	}
 	slices.SortFunc(jobs, func(a, b job) int { return strings.Compare(a.name, b.name) })
 	must(records.SaveAll(context.Background(), source{jobs: jobs}, os.Stdout, audit.Author{By: "past"}))
+}
+
+// asLines puts jobs into a crontab. The second one has not been due since its line was added.
+func asLines(jobs []job, crontab string) []job {
+	jobs[1].story = ""
+	for i := range jobs {
+		j := &jobs[i]
+		j.name = crontab + "/" + j.name
+		j.line = view.Crontab{
+			Name: crontab, File: "/etc/conch/cron/" + crontab, Line: 2*i + 3, Dir: "/home/" + crontab,
+			Since: time.Now().AddDate(0, 0, -len(j.story)),
+		}
+	}
+	return jobs
 }
 
 type source struct {
@@ -69,6 +89,10 @@ func (s source) Save(context.Context, string, audit.Author) (records.Backup, str
 
 func (j job) record() *memo.Memo {
 	m, schedule := new(memo.Memo), must(period.Cron(j.cron, "UTC"))
+	if j.line.Name != "" {
+		m.Declare(j.line, schedule, memo.DefaultGrace, j.line.Since)
+	}
+
 	random := rand.New(rand.NewPCG(1, uint64(len(j.name))))
 	for i, result := range j.story {
 		if result == '-' {
