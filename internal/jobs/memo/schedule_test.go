@@ -233,3 +233,21 @@ func TestScheduleEndsWithItsRuns(t *testing.T) {
 		t.Errorf("%+v", j)
 	}
 }
+
+func TestTimesBeforeTheFirstSuccessAreMissed(t *testing.T) {
+	l := newLock(t)
+	nightly := l.cron("0 3 * * *", "")
+	at := func(days int) time.Time { return friday().Add(time.Duration(24*days+3) * time.Hour) }
+	l.start(nightly, at(0))
+	l.must(l.Fail(l.token, at(0), 1, "no paper"))
+	l.run(nightly, at(2))
+	l.expect(at(2), "overdue false, due Mon 04:00, next Mon 03:00, missed 2 until Sat 03:00")
+
+	// The failure stays listed, but the successes that have followed it do not.
+	for day := 3; day <= 2+memo.MaxRuns; day++ {
+		l.run(nightly, at(day))
+	}
+	if j := l.job(at(2 + memo.MaxRuns)); j.Missed != 0 || j.Failure == nil {
+		t.Errorf("the job has missed %d times, and has the failure %+v", j.Missed, j.Failure)
+	}
+}
