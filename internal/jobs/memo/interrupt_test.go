@@ -14,7 +14,7 @@ func TestInterruptTakesNoRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := m.size()
-	if m.Interrupt(8, "another hold") || !m.Interrupt(7, strings.Repeat("é", maxError)) || m.Interrupt(7, "again") {
+	if m.Interrupt(8, "another hold") || !m.Interrupt(7, strings.Repeat("é", MaxError)) || m.Interrupt(7, "again") {
 		t.Error("only the first reason for the run's own hold counts")
 	}
 	if m.size() > before || m.Job("x", 7, now).Running == nil {

@@ -43,7 +43,7 @@ func FromMessage(kept *conchv1.Memo) (*Memo, error) {
 		if err := checkRun(a.GetRun()); err != nil {
 			return nil, err
 		}
-		a.Error = shown(a.GetError(), maxError)
+		a.Error = shown(a.GetError(), MaxError)
 	}
 	if p := m.kept.GetPause(); p != nil {
 		p.By, p.Reason = shown(p.GetBy(), maxBy), shown(p.GetReason(), maxReason)
