@@ -46,7 +46,7 @@ func TestFaults(t *testing.T) {
 	for _, seed := range seeds[:n] {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			onSite(t, func(s *site) {
-				p := &play{site: s, rng: rand.New(rand.NewPCG(seed, 1)), count: count, due: make(map[slot]string)}
+				p := &play{site: s, rng: rand.New(rand.NewPCG(seed, 1)), count: count, due: make(map[slot]string), skewOrPause: make(chan struct{}, 1)}
 				p.run(longtest.Pick(25, 100, 100))
 			})
 		})
@@ -58,6 +58,9 @@ type play struct {
 	*site
 	rng   *rand.Rand
 	count func(string)
+
+	// The peers of a site have the true time, so one that seems to be wrong would misdate a pause.
+	skewOrPause chan struct{}
 
 	// The mutex of the site protects these fields.
 	due     map[slot]string // with the excuse that applies if no active runner gets to see the time
@@ -244,6 +247,7 @@ func (p *play) deploy(rng *rand.Rand) {
 
 func (p *play) pause(rng *rand.Rand) {
 	job, length := []string{"shop/mail", "shop/report", "shop/poll"}[rng.IntN(3)], time.Second+upTo(rng, 90*time.Second)
+	p.skewOrPause <- struct{}{}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	p.locked(func() { p.judge.paused[job] = time.Now().Add(length + 2*time.Second) })
@@ -251,17 +255,35 @@ func (p *play) pause(rng *rand.Rand) {
 	if _, err := p.cluster.Peer("a").StorePause(ctx, job, conch.Pausing{Length: length}, conch.Request{By: "operator"}); err == nil {
 		p.note("pause", job, length)
 	}
+	<-p.skewOrPause
 	<-time.After(length)
 }
 
+// stepClock makes one clock wrong for a while. The voters see half of these steps.
 func (p *play) stepClock(rng *rand.Rand) {
+	steps := []time.Duration{3 * time.Second, 20 * time.Second, 50 * time.Second, 3 * time.Minute, 20 * time.Minute, 3 * time.Hour}
+	ahead := steps[rng.IntN(len(steps))] * time.Duration(1-2*rng.IntN(2))
+	what, set, visible := "clock step that the voters cannot see", p.setClock, rng.IntN(2) == 0
+	if visible {
+		what, set = "clock step that the voters see", p.setVisibleClock
+		p.skewOrPause <- struct{}{}
+		defer func() { <-p.skewOrPause }()
+	}
+
 	m := p.machines[p.target(rng)]
-	ahead := []time.Duration{3 * time.Second, 20 * time.Second, 50 * time.Second, 3 * time.Minute, 3 * time.Hour}[rng.IntN(5)] * time.Duration(1-2*rng.IntN(2))
-	p.note("clock step", m.name, ahead)
-	p.setClock(m, ahead)
-	<-time.After(2*time.Second + upTo(rng, 90*time.Second))
+	p.note(what, m.name, ahead)
+	p.locked(func() {
+		allWork := len(p.faulty) == 0 && time.Since(p.changed) > recoveryTime
+		if visible && ahead.Abs() > 5*time.Minute && allWork && p.judge.active == m {
+			p.judge.followClock()
+			p.judge.yielding = 4
+			p.count("fault: clock step that must make the active runner give way")
+		}
+	})
+	set(m, ahead)
+	<-time.After(5*time.Second + upTo(rng, 90*time.Second))
 	p.logf("* the clock is right again")
-	p.setClock(m, 0)
+	set(m, 0)
 }
 
 func (s *site) setClock(m *machine, ahead time.Duration) {

@@ -4,21 +4,30 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/conchlock/conch/internal/jobs/crontab"
 	"github.com/conchlock/conch/internal/text/cronname"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
 
-// RolloutTime is how long files may differ, or no runner may be active, without an alarm.
-const RolloutTime = 10 * time.Minute
+const (
+	// RolloutTime is how long files may differ, or no runner may be active, without an alarm.
+	RolloutTime = 10 * time.Minute
+	// blockTime is how long background processes may delay a scheduled time without an alarm.
+	blockTime = 2 * time.Minute
+)
 
 // Health finds the problems of a crontab that no job's own record shows. It never decides what runs.
 // The zero value knows of no problem.
 type Health struct {
-	troubles    map[string]error // by job
-	differSince time.Time        // zero while the files are equal
+	troubles    map[string]error  // by job
+	standbys    []cronname.Runner // as last seen
+	differSince time.Time         // zero while the files are equal
+	alarm       alarm
 }
 
 // Report records that a job could not be started, or that a line with --overlap has failed. A nil error
@@ -30,57 +39,121 @@ func (h *Health) Report(job string, err error) {
 	h.troubles[job] = err
 }
 
-// Check returns the worst problem, or else a warning of a problem to come. Lock is the view of the
-// crontab's lock. The texts quote no line, because a line may have a password.
-func (h *Health) Check(v Version, lock view.Lock, now time.Time) (warning string, problem error) {
-	unusable, different := compareStandbys(v.Version, lock)
-	if len(different) == 0 {
+// An Inspection is what the active runner has seen for a check.
+type Inspection struct {
+	Who     string // the active runner
+	Version Version
+	Lock    view.Lock // the crontab's
+	Unseen  error     // why Lock is not known
+	Blocked []string  // the jobs that are not paused, and for which [IsBlocked] holds on this machine
+}
+
+// A Result is the outcome of a check. Its texts quote no line, because a line may have a password.
+type Result struct {
+	Warning string // of a problem to come
+	Problem error  // sums up all problems; nil if there is none
+	Details string // has a line for each problem, unless Problem says it all
+}
+
+// Check returns all present problems.
+func (h *Health) Check(seen Inspection, now time.Time) (r Result) {
+	problems := slices.Concat(fileProblems(seen.Version), h.jobProblems(seen))
+
+	// The standbys' problems must not end, and then count as new, because one look has failed.
+	if seen.Unseen == nil {
+		h.standbys = standbysOf(seen.Lock)
+	} else {
+		problems = append(problems, problem{name: "the other runners are not seen", text: "cannot see the other runners: " + seen.Unseen.Error(), flaps: true})
+	}
+	problems = append(problems, h.standbyProblems()...)
+
+	difference, differ := h.compareFiles(seen)
+	if !differ {
 		h.differSince = time.Time{}
 	} else if h.differSince.IsZero() || h.differSince.After(now) {
 		h.differSince = now
 	}
-	switch trouble := h.firstTrouble(v); {
-	case errors.Is(v.Refused, errCutOff):
-		return "", fmt.Errorf("the previous crontab still runs, because %w", errCutOff)
-	case v.Refused != nil:
-		return "", errors.New("the previous crontab still runs, because the file cannot be used: run conch cron with --check")
-	case trouble != nil:
-		return "", trouble
-	case len(unusable) > 0:
-		return "", fmt.Errorf("%s cannot use its file: run conch cron with --check there, and end the file with a newline", unusable[0])
-	case len(different) == 0:
-		return "", nil
+	if differ && now.Sub(h.differSince) >= RolloutTime {
+		problems = append(problems, difference)
+	} else if differ {
+		r.Warning = difference.text + ". If these are two crontabs, give each its own NAME"
 	}
-	warning = fmt.Sprintf("the file of %s differs, and is not in use: make the files equal, or give each its own NAME", strings.Join(different, ", "))
-	if now.Sub(h.differSince) >= RolloutTime {
-		return "", errors.New(warning)
-	}
-	return warning, nil
+
+	r.Details, r.Problem = h.alarm.raise(problems, now)
+	return r
 }
 
-// firstTrouble also forgets the troubles of lines that the active runner no longer answers for.
-func (h *Health) firstTrouble(v Version) error {
-	maps.DeleteFunc(h.troubles, func(name string, _ error) bool {
-		j := v.Find(name)
-		return j == nil || j.Everywhere
-	})
-	for _, j := range v.Jobs {
-		if err := h.troubles[j.Name]; err != nil {
-			return fmt.Errorf("%s: %w", j.Name, err)
-		}
+func fileProblems(v Version) []problem {
+	const name, stillRuns = "the file cannot be used", "the previous crontab still runs, because "
+	switch {
+	case errors.Is(v.Refused, errCutOff):
+		return []problem{{name: name, text: stillRuns + errCutOff.Error()}}
+	case v.Refused != nil:
+		return []problem{{name: name, text: stillRuns + name + ": run conch cron with --check"}}
 	}
 	return nil
 }
 
-func compareStandbys(version string, lock view.Lock) (unusable, different []string) {
-	for _, w := range lock.Waiters {
-		switch r, ok := cronname.ParseLabel(w.Label); {
-		case !ok, r.Version == version:
-		case r.Version == "":
-			unusable = append(unusable, r.Who)
-		default:
+// jobProblems also forgets the troubles of lines that the active runner no longer answers for.
+func (h *Health) jobProblems(seen Inspection) (problems []problem) {
+	maps.DeleteFunc(h.troubles, func(name string, _ error) bool {
+		j := seen.Version.Find(name)
+		return j == nil || j.Everywhere
+	})
+	for _, j := range seen.Version.Jobs {
+		if err := h.troubles[j.Name]; err != nil {
+			problems = append(problems, problem{name: j.Name + " fails", text: j.Name + ": " + err.Error(), flaps: true})
+		}
+	}
+
+	for _, job := range seen.Blocked {
+		problems = append(problems, problem{name: job + " is blocked", text: job + " " + BlockedAdvice, flaps: true})
+	}
+	return problems
+}
+
+// BlockedAdvice follows the name of a job for which [IsBlocked] holds.
+const BlockedAdvice = "waits for its background processes. For a service, give the line --command-only, and end them once"
+
+// IsBlocked reports whether a job needs an alarm whose run has had only background processes for some time.
+// The job's record would show that only after its grace period, and without the cause.
+func IsBlocked(j *crontab.Job, lingered time.Duration, now time.Time) bool {
+	firstDelayed := j.Schedule.At(now.Add(-lingered)).End()
+	return j.HasRecord() && now.Sub(firstDelayed) >= blockTime
+}
+
+func (h *Health) standbyProblems() (problems []problem) {
+	for _, r := range h.standbys {
+		if r.Version == "" {
+			name := r.Who + " cannot use its file"
+			problems = append(problems, problem{name: name, text: name + ": run conch cron with --check there, and end the file with a newline"})
+		}
+		if r.BlocksJob { // The run is from the time when that runner was active.
+			text := fmt.Sprintf("a job waits for its background processes at %s: see the log of conch cron there", r.Who)
+			problems = append(problems, problem{name: r.Who + " blocks a job", text: text, flaps: true})
+		}
+	}
+	return problems
+}
+
+// compareFiles returns the problem that a standby has another usable file than the active runner.
+func (h *Health) compareFiles(seen Inspection) (p problem, differ bool) {
+	var different []string
+	var shared bool
+	for _, r := range h.standbys {
+		if r.Version == seen.Version.Version {
+			shared = true
+		} else if r.Version != "" {
 			different = append(different, r.Who)
 		}
 	}
-	return unusable, different
+
+	p.name = "the files differ"
+	if shared {
+		p.text = fmt.Sprintf("the file of %s differs, and is not in use: make the files equal", strings.Join(different, ", "))
+	} else { // The active machine has probably missed a deployment.
+		lock := words.LockForShell(cronname.Lock(seen.Version.Name))
+		p.text = fmt.Sprintf("%s is active, but no standby has its file: make the files equal, or hand over with conch ask %s", seen.Who, lock)
+	}
+	return p, len(different) > 0
 }

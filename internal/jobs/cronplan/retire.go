@@ -22,19 +22,22 @@ func Removed(f *crontab.File, list view.Jobs) (names []string) {
 	return names
 }
 
-// Retire retires a job whose line has left the file, and reports that. It forgets a job that has been
-// retired for KeepTime. The caller holds the job's lock.
-func Retire(f *crontab.File, name string, record *memo.Memo, now time.Time) bool {
-	now = record.ClusterTime(now)
-	switch j := record.Job(name, 0, now); {
+// Retire retires a job whose line has left the file, and reports that, with the run that the job still owed.
+// It forgets a job that has been retired for KeepTime. The caller holds the job's lock.
+func Retire(f *crontab.File, name string, record *memo.Memo, now time.Time) (retired bool, skips []Skip) {
+	clusterNow := record.ClusterTime(now)
+	switch j := record.Job(name, 0, clusterNow); {
 	case !hasLeft(f, &j): // Another scheduler may have taken the job since it was listed.
 	case !j.Crontab.Retired:
-		record.Retire(f.Name, now)
-		return true
-	case isExpired(j.Crontab, now):
+		if key, owed := record.OwedKey(now); owed {
+			skips = []Skip{{key, "its line has been removed, or has got another name by an edit"}}
+		}
+		record.Retire(f.Name, clusterNow)
+		return true, skips
+	case isExpired(j.Crontab, clusterNow):
 		record.ForgetAll()
 	}
-	return false
+	return false, nil
 }
 
 // hasLeft reports whether the file has declared a job, and no longer has its line. Only a file with the

@@ -1,0 +1,131 @@
+package cron
+
+import (
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch/internal/sys/env"
+)
+
+// setVisibleClock is setClock for a machine whose peer has the same clock, so that the voters see the offset.
+func (s *site) setVisibleClock(m *machine, ahead time.Duration) {
+	env.Open(s.cluster).SkewClock(m.name, ahead)
+	s.setClock(m, ahead)
+}
+
+func TestClockThatWasAnHourAheadStopsNothing(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", "13 0 * * * bill", "# conch: --overlap", "* * * * * dispatch", "# conch: --everywhere", "* * * * * chore")
+		s.start("a")
+		s.until(0, 20)
+		s.stop("a")
+		s.until(2, 10)
+		s.setClock(s.machines["a"], time.Hour)
+		s.start("a")
+		s.until(2, 30)
+		s.setClock(s.machines["a"], 0)
+		s.until(3, 10)
+		for _, work := range []string{"bill", "dispatch", "chore"} {
+			s.expect(work, "3a")
+		}
+	})
+}
+
+func TestStepBackRepeatsNoNightlyLine(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", "# conch: --overlap", atOne+"dispatch", "# conch: --everywhere", atOne+"chore", atOne+"bill")
+		s.start("a")
+		s.until(2, 10)
+		s.setClock(s.machines["a"], -12*time.Minute)
+		s.until(14, 10)
+		for _, work := range []string{"bill", "dispatch", "chore"} {
+			s.expect(work, "1a")
+		}
+	})
+}
+
+func TestSmallStepBackRepeatsNothing(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", "# conch: --overlap", "* * * * * dispatch", "# conch: --everywhere", "* * * * * chore", "* * * * * bill 1s v1")
+		s.start("a")
+		s.until(2, 10)
+		s.write("a", "# conch: --overlap", "* * * * * dispatch", "# conch: --everywhere", "* * * * * chore", "* * * * * bill 1s v2")
+		s.setClock(s.machines["a"], -3*time.Minute)
+		s.until(6, 10)
+		for _, work := range []string{"bill", "dispatch", "chore"} {
+			s.expect(work, "1a 2a 3a")
+		}
+	})
+}
+
+func TestWrongClockGivesWay(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a b", atOne+"bill", "11 2 * * * later")
+		s.start("a b")
+		s.until(0, 20)
+		s.setVisibleClock(s.machines["a"], 2*time.Hour)
+		s.until(1, 10)
+		s.expect("bill", "1b")
+		s.expect("later", "")
+		s.expectLog("not active: its clock differs from the cluster's by 2h")
+	})
+}
+
+func TestWrongClockGivesWayAtEachDeployment(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a b c", "* * * * * bill")
+		s.setVisibleClock(s.machines["b"], 2*time.Hour)
+		s.start("a b c")
+		for minute, name := range []string{"a", "c", "a"} {
+			s.until(minute, 30)
+			s.stop(name)
+			s.until(minute, 40)
+			s.start(name)
+		}
+		s.until(3, 10)
+		s.expect("bill", "1c 2a 3c")
+	})
+}
+
+func TestSoleRunnerKeepsItsWrongClock(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a b", "# conch: --overlap", "* * * * * dispatch", "* * * * * bill")
+		s.setVisibleClock(s.machines["a"], 6*time.Minute)
+		s.start("a")
+		s.until(2, 10)
+		s.expectLogged(1, "a warning : this machine is active only while no other can be")
+		s.start("b") // Its clock reaches the noted minute 8 in six minutes.
+		s.until(9, 10)
+		s.expect("dispatch", "7a 8a 9b")
+		s.expect("bill", "7a 8a 9b")
+	})
+}
+
+func TestWrongClocksDoNotTakeTurns(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a b", "# conch: --overlap", "*/20 * * * * dispatch", "*/20 * * * * bill")
+		s.setVisibleClock(s.machines["a"], 2*time.Hour)
+		s.setVisibleClock(s.machines["b"], -2*time.Hour)
+		s.start("a b")
+		s.until(71, 10)
+		s.expect("dispatch", "130a 150a 170a 190a")
+		s.expect("bill", "130a 150a 170a 190a")
+		s.expectLogged(1, "this machine is active, with")
+
+		s.setVisibleClock(s.machines["b"], 0)
+		s.until(73, 10)
+		s.expectLog("b active")
+	})
+}
+
+func TestJumpLogsTheRunThatItCosts(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", "# conch: bill", "0 3 * * * bill")
+		s.start("a")
+		s.until(0, 20)
+		s.setClock(s.machines["a"], 3*time.Hour)
+		s.until(2, 10)
+		s.expect("bill", "")
+		s.expectLogged(1, "skipped shop/bill: the run 2000-01-01T03:00Z")
+	})
+}
