@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/view"
 )
 
@@ -73,4 +74,22 @@ func TestBackgroundProcessesRaiseAnAlarm(t *testing.T) {
 		s.until(14, 30)
 		s.expectState(check, view.JobOK, "")
 	})
+}
+
+func TestIdleRunnerWritesTwiceAMinute(t *testing.T) {
+	for what, edit := range map[string]string{"a check that passes": atOne + "bill", "a check that fails": "0 25 * * * wrong"} {
+		t.Run(what, func(t *testing.T) {
+			onSite(t, func(s *site) {
+				s.write("a b", atOne+"bill")
+				s.start("a b")
+				s.write("a b", edit)
+				s.until(2, 30)
+				before := env.Open(s.cluster).MemoWrites("a")
+				s.until(5, 30)
+				if got := env.Open(s.cluster).MemoWrites("a") - before; got != 6 {
+					s.t.Errorf("in three minutes, a voter writes %d times", got)
+				}
+			})
+		})
+	}
 }
