@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/text/cronname"
 	"github.com/conchlock/conch/view"
 )
 
@@ -75,6 +76,24 @@ func TestExtraStartOfAProgramNamesNoFlags(t *testing.T) {
 	l.try(s, hours(3), 0)
 	if v := l.try(s, hours(9), 0); !warns(v, "the same times") || warns(v, "--") {
 		t.Errorf("warnings: %q", v.Warnings)
+	}
+}
+
+func TestLineOfACrontabIsAdvisedNoFlags(t *testing.T) {
+	l := newLock(t)
+	other := following(l.cron("0 3 * * *", ""))
+	line := other
+	other.Program, line.Program = "report", cronname.Program("shop")
+
+	l.try(other, hours(3), 0)
+	if v := l.try(line, hours(3), 0); !warns(v, "another program") || warns(v, "--") {
+		t.Errorf("after another program: %q", v.Warnings)
+	}
+
+	line.Started, line.At = hours(27), hours(52)
+	v, err := l.BeginStart(line, l.token+1)
+	if err != nil || !warns(v, "already over") || warns(v, "--") {
+		t.Errorf("after its period: %q, %v", v.Warnings, err)
 	}
 }
 
