@@ -3,9 +3,13 @@
 package cron
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,6 +22,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/internal/testkit/child"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/text/cronname"
 	"github.com/conchlock/conch/view"
@@ -70,6 +75,25 @@ func (m *machine) conch(line string, env ...string) *child.Process {
 	return child.Start(m.t, cmd, append(env, "CONCH_ADDR=unix:s/"+local.SocketName)...) // HOME= must not break this path.
 }
 
+func (m *machine) shell(script string, args ...string) *child.Process {
+	cmd := exec.Command("sh", append([]string{"-c", script, "sh"}, args...)...)
+	cmd.Dir = m.dir
+	return child.Start(m.t, cmd)
+}
+
+// await returns when a job has a state.
+func (m *machine) await(name string, want view.JobState) {
+	ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
+	defer cancel()
+	for range time.Tick(20 * time.Millisecond) {
+		list, err := m.client.Jobs(ctx, name)
+		m.must(err)
+		if len(list.Jobs) == 1 && list.Jobs[0].State == want {
+			return
+		}
+	}
+}
+
 func (m *machine) expect(name string, want view.JobState) {
 	m.t.Helper()
 	if list, err := m.client.Jobs(m.t.Context(), name); err != nil || len(list.Jobs) != 1 || list.Jobs[0].State != want {
@@ -106,9 +130,56 @@ func TestStoppedRunsFail(t *testing.T) {
 			m.must(runner.Process.Signal(signal))
 			runner.Exits(0)
 			runner.Await("shop/bare: stopped")
+			runner.Await(", conch cron was stopped, and has ended the run")
 			m.expect("shop/dump", view.JobFailed)
+			m.expectReason("shop/dump", "conch cron was stopped")
 		})
 	}
+}
+
+func TestStrangersSignalIsNotBlamedOnTheRunner(t *testing.T) {
+	longtest.Skip(t)
+	m := withMissedRuns(t, "# conch: dump", "DUE kill $PPID; sleep 1000")
+	m.conch("cron shop tab").Await("shop/dump: conch: after")
+	m.expectReason("shop/dump", "ended by signal 15")
+}
+
+// expectReason demands that a job's record quotes a text.
+func (m *machine) expectReason(name, want string) {
+	m.t.Helper()
+	list, err := m.client.Jobs(m.t.Context(), name)
+	m.must(err)
+	record, err := json.Marshal(list.Jobs)
+	m.must(err)
+	if !strings.Contains(string(record), want) {
+		m.t.Errorf("the record of %s lacks %q: %s", name, want, record)
+	}
+}
+
+// The clean-up takes longer than --kill-after.
+func TestStopGivesALineTimeToCleanUp(t *testing.T) {
+	longtest.Skip(t)
+	const line = `DUE sh -c 'trap "sleep 7; echo clean; exit" TERM; echo ready; while :; do sleep 1; done' && echo next""step`
+	m := withMissedRuns(t, "# conch: locked", line, "# conch: bare --overlap", line)
+	runner := m.conch("cron shop tab --drain 0")
+	runner.Await("shop/locked: ready")
+	runner.Await("shop/bare: ready")
+	m.stop(runner)
+
+	runner.Await("shop/locked: clean")
+	runner.Await("shop/bare: clean")
+	if strings.Contains(runner.Printed(), "nextstep") {
+		t.Errorf("a line has gone on after the stop:\n%s", runner.Printed())
+	}
+}
+
+func TestLineHasNoTwin(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the test reads /proc")
+	}
+	m := withMissedRuns(t, "# conch: orders", `DUE tr '\0' ' ' </proc/$PPID/cmdline; echo .`)
+	m.conch("cron shop tab").Await("shop/orders: " + os.Args[0] + " lock-line .\n")
+	m.conch("cron shop tab --rerun orders --force").Expect(os.Args[0] + " lock-line .")
 }
 
 func TestEventsAndRerun(t *testing.T) {
@@ -126,10 +197,20 @@ func TestEventsAndRerun(t *testing.T) {
 	if want := strings.Fields("loaded standby active due acquired output ended stopping exit"); !slices.Equal(kinds, want) {
 		t.Errorf("want the events %v:\n%s", want, runner.Printed())
 	}
-	m.conch("cron shop tab --rerun report", "CODE=4").Exits(4)
-	rerun := m.conch("cron shop tab --rerun shop/report", "CODE=0")
-	rerun.Expect("orders /")
-	rerun.Exits(0)
+	for _, c := range []struct {
+		name, verdict string
+		code          int
+	}{
+		{"report", "has failed: the command has ended with exit code 4", 4},
+		{"shop/report", "has succeeded", 0},
+	} {
+		rerun := m.conch("cron shop tab --rerun "+c.name, fmt.Sprint("CODE=", c.code))
+		rerun.Expect("orders /")
+		rerun.Exits(c.code)
+		if !strings.HasSuffix(rerun.Err.String(), " of shop/report "+c.verdict+"\n") {
+			t.Errorf("the rerun does not end with %q:\n%s", c.verdict, &rerun.Err)
+		}
+	}
 	m.conch("cron shop tab --rerun report", "CODE=5").Exits(0)
 	m.conch("cron shop tab --rerun report --force", "CODE=5").Exits(5)
 	m.conch("cron shop tab --rerun other").Exits(exit.Misused)

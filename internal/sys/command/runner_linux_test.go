@@ -225,9 +225,9 @@ func eventually(t *testing.T, what string, so func() bool) {
 // was just killed can still look alive, but it does not stop any more.
 func spared(t *testing.T, pid int) bool {
 	t.Helper()
-	_ = unix.Kill(pid, unix.SIGSTOP)
 	var s byte
 	eventually(t, "the process stops or ends", func() bool {
+		_ = unix.Kill(pid, unix.SIGSTOP) // The SIGCONT that follows a SIGTERM may undo an earlier one.
 		s = state(pid)
 		return s == 'T' || s == 'Z' || s == 0
 	})
