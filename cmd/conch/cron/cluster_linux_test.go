@@ -1,6 +1,7 @@
 package cron
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/exit"
@@ -110,16 +113,18 @@ func measureMinutes(b *testing.B, lines int) {
 	b.ReportMetric(m.proc(active.Process.Pid, "status", "VmRSS:", 0)*1024/1e6, "idle-MB")
 }
 
-// BenchmarkScaleRunningJob measures a minute of a job that only sleeps, with three voters. The job is alone,
+// BenchmarkScaleRunningJob measures a minute of a job that only sleeps, with three voters. No other job runs,
 // because a voter combines the writes of renewals that arrive together.
 func BenchmarkScaleRunningJob(b *testing.B) {
 	m, _, third := newVoters(b)
-	m.fillHistory("shop/long")
-	m.write("# conch: long\n* * * * * echo begun; exec sleep 600")
+	for i := range 20 { // A write also copies the records that share a page with the job's.
+		m.fillHistory(fmt.Sprint("shop/", i))
+	}
+	m.write("# conch: 10\n* * * * * echo begun; exec sleep 600")
 	runner := m.conch("cron shop tab --drain 1h")
 	runner.Await("this machine is active")
 	<-time.After(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)))
-	runner.Await("shop/long: begun")
+	runner.Await("shop/10: begun")
 
 	// A runner that drains runs no check, so all further writes are the job's.
 	m.must(runner.Process.Signal(syscall.SIGTERM))
@@ -137,9 +142,33 @@ func BenchmarkScaleRunningJob(b *testing.B) {
 	runner.Exits(0)
 }
 
-// written returns the bytes that the peer has passed to write calls. That includes its few messages. The
-// counter write_bytes would be too high, because it counts a whole folio of the page cache for each page.
-func (m *machine) written() float64 { return m.proc(m.peer.Process.Pid, "io", "wchar:", 0) }
+// written returns the bytes that the peer has written to files: all that it has passed to write calls, less
+// what it has sent over its connections. The kernel's counter write_bytes would be too high, because it
+// counts a whole folio of the page cache for each changed page.
+func (m *machine) written() float64 {
+	pid := m.peer.Process.Pid
+	process, err := unix.PidfdOpen(pid, 0)
+	m.must(err)
+	defer unix.Close(process)
+	descriptors, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
+	m.must(err)
+
+	bytes := m.proc(pid, "io", "wchar:", 0)
+	for _, entry := range descriptors {
+		number, err := strconv.Atoi(entry.Name())
+		m.must(err)
+		file, err := unix.PidfdGetfd(process, number, 0)
+		if errors.Is(err, unix.EBADF) { // The peer has just closed the file.
+			continue
+		}
+		m.must(err)
+		if info, err := unix.GetsockoptTCPInfo(file, unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			bytes -= float64(info.Bytes_acked)
+		}
+		m.must(unix.Close(file))
+	}
+	return bytes
+}
 
 // memoryBelow returns the bytes that the descendants of a process use, without the programs' shared code.
 func (m *machine) memoryBelow(pid int) (bytes float64) {
