@@ -128,7 +128,7 @@ need_unpacked() {
 		apt_get update && (
 			cd "$tmp/unpack-$1"
 			for package in "${@:2}"; do apt-get -qq download "$package" 2>/dev/null && break; done
-			dpkg -x ./*.deb . && mv usr/bin/* "$dir"
+			dpkg -x ./*.deb . && mv usr/*bin/* "$dir"
 		) || { echo "cannot install $1; put it into PATH and try again"; return 1; }
 	fi
 	PATH=$dir:$PATH

@@ -80,8 +80,15 @@ echo '@reboot true' >$crontab
 ! on_a systemctl enable --now conch-cron@app || fail "the unit starts with a bad file"
 echo CRON_TZ=UTC >$crontab
 schedule backup
+printf '%s\n' MAILTO=app '# conch: noisy' "$(next_minute) seq 80000; ls /missing | gzip >/dev/null" 'MAILTO=""' >>$crontab
 on_a systemctl restart conch-cron@app
 soon happened 1 'backup begins on a as app in /home/app'
+
+step "Exim delivers a line's output, and the journal has all of it"
+soon grep '^ls: cannot access' /run/a/var/mail/app
+grep -v '^[0-9][0-9]*$' /run/a/var/mail/app
+prints '^80000$' grep -c '^[0-9][0-9]*$' /run/a/var/mail/app
+soon prints '^80000$' on_a sh -c 'journalctl -u conch-cron@app -o cat | grep -c "app/noisy: [0-9]*$"'
 
 step "an upgrade leaves the runner alone, which goes on starting jobs"
 runner=$(unit MainPID)
