@@ -159,7 +159,7 @@ func (m *machine) expectReason(name, want string) {
 // The clean-up takes longer than --kill-after.
 func TestStopGivesALineTimeToCleanUp(t *testing.T) {
 	longtest.Skip(t)
-	const line = `DUE sh -c 'trap "sleep 7; echo clean; exit" TERM; echo ready; while :; do sleep 1; done' && echo next""step`
+	const line = `DUE sh -c 'trap "sleep 7 && echo clean; exit" TERM; echo ready; while :; do sleep 1; done' && echo next""step`
 	m := withMissedRuns(t, "# conch: locked", line, "# conch: bare --overlap", line)
 	runner := m.conch("cron shop tab --drain 0")
 	runner.Await("shop/locked: ready")

@@ -63,7 +63,7 @@ func bothKindsOfLine(t *testing.T, spec Spec, script string, test func(*testing.
 }
 
 func TestHeirOfALineOutlastsKillAfter(t *testing.T) {
-	const script = `sh -c 'trap "sleep 0.5; echo clean; exit" TERM; echo ready; while :; do sleep 0.1; done' 2>/dev/null`
+	const script = `sh -c 'trap "sleep 0.5 && echo clean; exit" TERM; echo ready; while :; do sleep 0.1; done' 2>/dev/null`
 	bothKindsOfLine(t, Spec{KillAfter: time.Millisecond, StopTime: time.Hour}, script, func(_ *testing.T, l line) {
 		l.expect(1, "ready")
 		l.stop()
