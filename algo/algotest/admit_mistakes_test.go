@@ -25,7 +25,7 @@ var admitMistakes = []mistake{
 	},
 	{
 		what: "a4 ADMIT needs room for only one of its callers",
-		in:   "relay/internal/holder/owner.findRoomFor",
+		in:   "relay/internal/holder/owner.hasRoomFor",
 		old:  "uint64(share.Take)*uint64(callers)",
 		new:  "uint64(share.Take)",
 		by:   "admit unit",
@@ -39,15 +39,15 @@ var admitMistakes = []mistake{
 	},
 	{
 		what: "a6 ADMIT has a memo that is not confirmed",
-		in:   "relay/internal/holder/owner.admits",
+		in:   "relay/internal/holder/owner.couldAdmit",
 		old:  " || o.memo.state != confirmed",
 		new:  "",
 		by:   "unit",
 	},
 	{
 		what: "a7 ADMIT goes to a peer of an earlier release",
-		in:   "relay/internal/holder/owner.findRoomFor",
-		old:  "callers == 0 || ",
+		in:   "relay/internal/holder/acceptsAdmit",
+		old:  "callers > 0 && ",
 		new:  "",
 		by:   "admit",
 	},
@@ -61,8 +61,8 @@ var admitMistakes = []mistake{
 	{
 		what: "a9 sharers are admitted past a waiting writer",
 		in:   "relay/internal/holder/owner.serveNext",
-		old:  "admissible := o.admits(next)",
-		new:  "if second := o.site.Queue.LowestBut(next); o.admits(second) {\nreturn o.admit(second)\n}\nadmissible := o.admits(next)",
+		old:  "if o.admits(next) {",
+		new:  "if second := o.site.Queue.LowestBut(next); o.admits(second) {\nreturn o.admit(second)\n}\nif o.admits(next) {",
 		by:   "script",
 	},
 	{
