@@ -107,6 +107,17 @@ func TestVoterRecovers(t *testing.T) {
 	}
 }
 
+// The majority of a needs the voter c, which has lost its disk. But a knows the memo, and c can store it,
+// so no sharer may stay uncertain.
+func TestBlankVoterConfirmsKnownMemo(t *testing.T) {
+	const script = "algorithm relay; ttl 5s; parts 2; memos kept; wall clock; peers a b c d; run;" +
+		"request a; run; write a; run; release a; run 6s; restart b; restart d; wipe c;" +
+		"load seed=%d delay=30ms..150ms work=50ms hot=100 leases=true cut=a-b,b-a"
+	for seed := range longtest.Rounds(5, 20, 40) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { playScript(t, fmt.Sprintf(script, seed)) })
+	}
+}
+
 // playScript plays commands that are separated by semicolons.
 func playScript(t *testing.T, script string) {
 	t.Helper()

@@ -67,4 +67,11 @@ var swarmMistakes = []mistake{
 		new:  "o.memo.state != unknown && o.memo.canSettle()",
 		by:   "recovers",
 	},
+	{
+		what: "s10 an owner does not wait for a blank voter that could store a known memo",
+		in:   "relay/internal/holder/register.canSettle",
+		old:  "r.state != unknown || r.site.Voters.All(answers) || r.site.Informed(knows)",
+		new:  "r.site.Voters.All(answers) || r.site.Voters.Majority(knows)",
+		by:   "blank",
+	},
 }

@@ -38,21 +38,35 @@ func (n *Network) noteAnswer(e Event) {
 }
 
 // noteHandover judges the sharers that stay behind when peer i sends the token away. They are excused
-// if its majority needs a voter whose latest answer in this term was that of a blank one.
+// if the owner has seen no use in waiting only because of an outdated answer.
 func (d *driver) noteHandover(i int, token algo.Output) {
 	term := fieldOf(token.Message, "term")
 	heardInTime := d.net.majority(func(v int) bool {
 		return d.canTellMemo(v, i) && d.net.blankAnswers[answerer{i, v, token.Lock}] != term
 	})
 
+	// A blank voter can store a memo that is known. If all voters are connected, the owner must wait for
+	// a blank one to recover. In both cases, the owner has no reason to look at the voters' answers.
+	memoUnknown := fieldOf(token.Message, "memo") == "unknown"
+	excused := !heardInTime && memoUnknown && !d.reachesAllVoters(i)
+
 	p := d.net.peers[i]
 	for l := range places(d.net.locks, slices.Index(d.net.locks, token.Lock)) {
 		// Only the first handover counts, since a sharer gets no memo from a token that comes back.
 		a := &d.callers[i*len(d.net.locks)+l]
 		if p.phase[l] == inside && a.handover.hold != p.number[l] {
-			a.handover = handover{hold: p.number[l], excused: !heardInTime}
+			a.handover = handover{hold: p.number[l], excused: excused}
 		}
 	}
+}
+
+func (d *driver) reachesAllVoters(i int) bool {
+	for v := range d.net.peers {
+		if d.net.casts(v) && !d.connected(i, v) {
+			return false
+		}
+	}
+	return true
 }
 
 // handover is the first departure of the token during a hold.
