@@ -19,11 +19,14 @@ func TestFollowingTheAdvice(t *testing.T) {
 	t.Parallel()
 	holdkind.Each(t, func(t *testing.T, kind holdkind.Kind) {
 		t.Parallel()
-		for _, source := range []string{"why report", "jobs", "status"} {
+		// The lists only point to the command that has the advice.
+		const followPointer = `eval "$(conch %s | sed -n 's/^To see what to do: //p')"`
+		sources := map[string]string{"why": "conch why report", "jobs": fmt.Sprintf(followPointer, "jobs"), "status": fmt.Sprintf(followPointer, "status")}
+		for name, source := range sources {
 			for holder, alive := range map[string]bool{"live": true, "dead": false} {
-				t.Run(source+"/"+holder, func(t *testing.T) {
+				t.Run(name+"/"+holder, func(t *testing.T) {
 					t.Parallel()
-					followAdvice(newNetwork(t, 1).web(1), kind, "conch "+source, alive)
+					followAdvice(newNetwork(t, 1).web(1), kind, source, alive)
 				})
 			}
 		}
@@ -51,7 +54,9 @@ func followAdvice(m *machine, kind holdkind.Kind, source string, alive bool) {
 		_ = holder.Process.Kill()
 		_ = holder.In.Close()
 		m.await(nextWork)
-		if kind != holdkind.Lease { // A long lease shows no sign of the death at first.
+		if kind == holdkind.Lease { // A long lease shows no sign of the death at first.
+			m.await("conch jobs | grep 'waits until'")
+		} else {
 			m.await("conch jobs | grep failed")
 		}
 	}
@@ -70,6 +75,12 @@ func followAdvice(m *machine, kind holdkind.Kind, source string, alive bool) {
 // endHold runs the first command that a source offers, and goes on as its output says.
 func endHold(m *machine, kind holdkind.Kind, source string, holder *child.Process, alive bool) {
 	first := m.offers(source)[0]
+	if !alive && kind == holdkind.Lease { // Nobody would hear of a forced unlock, so one command has to do.
+		m.says(0, first, "The lock is free")
+		endsNoLaterHold(m, first)
+		return
+	}
+
 	if strings.Contains(first, "--now") {
 		m.t.Errorf("%s comes first", first)
 	}
@@ -92,7 +103,11 @@ func endHold(m *machine, kind holdkind.Kind, source string, holder *child.Proces
 	case kind == holdkind.Step: // The pipeline cleans up after its failed step.
 		m.run(0, "conch release report --owner o")
 	}
+	endsNoLaterHold(m, pasted...)
+}
 
+// endsNoLaterHold repeats commands that have ended a hold.
+func endsNoLaterHold(m *machine, pasted ...string) {
 	m.run(0, "conch acquire report --for 1h --owner later")
 	for _, stale := range pasted {
 		m.says(exit.False, stale, "token")
@@ -101,7 +116,7 @@ func endHold(m *machine, kind holdkind.Kind, source string, holder *child.Proces
 }
 
 // offer matches the words that lead to a command, and the command.
-var offer = regexp.MustCompile(`(?m)([^.\n]*): (conch .*?)(?:\. |$)`)
+var offer = regexp.MustCompile(`(?m)([^.\n]*):\s+(conch .*?)(?:\. |$)`)
 
 // offers runs a line, and returns the commands that it prints about the lock. At most one ends a hold.
 func (m *machine) offers(line string) (commands []string) {

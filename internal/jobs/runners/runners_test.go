@@ -44,6 +44,7 @@ func check() view.Job {
 
 func TestVersionsAndStandbys(t *testing.T) {
 	const active = "The crontab shop (/tab) is active on web1. It uses version new. "
+	wrongClock := cronname.Runner{Who: "me@web2", Version: "new", WrongClock: true}.Label()
 	silent := deployed()
 	silent.Silent = []view.Silent{{Peer: "b"}}
 
@@ -56,6 +57,7 @@ func TestVersionsAndStandbys(t *testing.T) {
 		{deployed("no runner"), active + "There is no standby.", false},
 		{silent, active + "No standby answers.", false},
 		{deployed(label("web2", "")), active + "Standing by: web2 with an unusable file.", false},
+		{deployed(wrongClock), active + "Standing by: web2 with version new and a wrong clock.", false},
 		{deployed(label("web1", "new")), active + "Standing by: web1 with version new.", false},
 		{
 			deployed(label("web4", "new"), label("web3", "old"), label("web2", "new")),

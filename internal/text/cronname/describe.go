@@ -5,12 +5,16 @@ import "strings"
 // Host returns the runner's machine.
 func (r Runner) Host() string { return r.Who[strings.LastIndexByte(r.Who, '@')+1:] }
 
-// DescribeFile returns "version 1a2b3c" or "an unusable file".
-func (r Runner) DescribeFile() string {
+// Condition returns what the runner has, such as "version 1a2b3c" or "an unusable file and a wrong clock".
+func (r Runner) Condition() string {
+	text := versionPrefix + r.Version
 	if r.Version == "" {
-		return unusableFile
+		text = unusableFile
 	}
-	return versionPrefix + r.Version
+	if r.WrongClock {
+		text += " and a wrong clock"
+	}
+	return text
 }
 
 // DescribeWaiter returns the label of a waiter for people. It changes only the label of a runner. A standby
@@ -20,7 +24,7 @@ func DescribeWaiter(label string) string {
 	if !isRunner {
 		return label
 	}
-	return r.Who + " with " + r.DescribeFile()
+	return r.Who + " with " + r.Condition()
 }
 
 // DescribeHolder returns the label of a holder for people. It changes only the label of a runner. The active
@@ -32,6 +36,5 @@ func DescribeHolder(lock, label, note string) string {
 	if !isRunner || !hasNote {
 		return r.Who
 	}
-	r.Version = n.Version
-	return r.Who + " with " + r.DescribeFile()
+	return r.Who + " with " + versionPrefix + n.Version
 }
