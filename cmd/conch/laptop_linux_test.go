@@ -56,6 +56,8 @@ func TestLaptopGetsTheMessageOfTheREADME(t *testing.T) {
 	m.await("conch jobs | grep shop/report")
 	m.await("test -s mail")
 	m.says(0, "cat mail", strings.Split(strings.ReplaceAll(shown[3], "\n", " "), "03:00 CET")...)
+	m.await("grep 'password authentication failed' mailto")
+	m.says(0, "cat mailto", "To: ops@example.org")
 	showsRuns(t, m)
 }
 
