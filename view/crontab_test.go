@@ -64,3 +64,11 @@ func TestAdviceForALine(t *testing.T) {
 		}
 	}
 }
+
+func TestDescribeCrontabs(t *testing.T) {
+	shop := view.Job{Crontab: view.Crontab{Name: "shop", File: "/etc/tab", Active: "web1"}}
+	list := view.Jobs{Jobs: []view.Job{shop, {Name: "other"}, shop, {Crontab: view.Crontab{Name: "old", Retired: true}}}}
+	if got := list.DescribeCrontabs(); len(got) != 1 || got[0] != "The crontab shop (/etc/tab) is active on web1." {
+		t.Errorf("got %q", got)
+	}
+}
