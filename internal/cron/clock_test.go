@@ -10,6 +10,7 @@ import (
 // setVisibleClock is setClock for a machine whose peer has the same clock, so that the voters see the offset.
 func (s *site) setVisibleClock(m *machine, ahead time.Duration) {
 	env.Open(s.cluster).SkewClock(m.name, ahead)
+	s.locked(func() { m.visible = ahead })
 	s.setClock(m, ahead)
 }
 
