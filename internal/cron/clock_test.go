@@ -4,7 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/view"
 )
 
 // setVisibleClock is setClock for a machine whose peer has the same clock, so that the voters see the offset.
@@ -121,12 +123,58 @@ func TestWrongClocksDoNotTakeTurns(t *testing.T) {
 
 func TestJumpLogsTheRunThatItCosts(t *testing.T) {
 	onSite(t, func(s *site) {
-		s.write("a", "# conch: bill", "0 3 * * * bill")
+		s.write("a", "# conch: bill", "0 3 * * * bill", "# conch: --everywhere", "0 3 * * * chore")
 		s.start("a")
 		s.until(0, 20)
 		s.setClock(s.machines["a"], 3*time.Hour)
 		s.until(2, 10)
 		s.expect("bill", "")
+		s.expectLogged(1, "lines with --everywhere start again")
 		s.expectLogged(1, "skipped shop/bill: the run 2000-01-01T03:00Z")
+	})
+}
+
+func TestDeadVoterClearsNoWrongClock(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a b c", "13 0 * * * bill", "13 2 * * * later")
+		s.setVisibleClock(s.machines["b"], 2*time.Hour)
+		s.start("a b c")
+		s.until(0, 30)
+		s.setCrashed("a", true)
+		env.Open(s.cluster).SkewClock("b", 0) // Of two voters, neither can put the other in the wrong.
+		s.until(1, 30)
+		s.stop("c")
+		s.until(1, 40)
+		s.start("c")
+		s.until(3, 10)
+		s.expect("bill", "3c")
+		s.expect("later", "")
+	})
+}
+
+func TestSlowClockProlongsNoPause(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", "# conch: bill", "* * * * * bill")
+		s.must(s.cluster.Peer("c").StorePause(s.t.Context(), "shop/bill", conch.Pausing{Length: 80 * time.Second}, conch.Request{By: "operator"}))
+		s.setVisibleClock(s.machines["a"], -20*time.Minute)
+		s.start("a")
+		s.until(3, 10)
+		s.expect("bill", "-18a -17a")
+	})
+}
+
+func TestCorrectedClockHidesNoProblem(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", atOne+"bill")
+		s.setClock(s.machines["a"], 3*time.Minute)
+		s.start("a")
+		s.until(3, 10)
+		s.setClock(s.machines["a"], 0)
+		s.write("a", "0 25 * * * wrong")
+		s.until(4, 10)
+		s.expectState("shop/crontab-check", view.JobFailed, "the file cannot be used")
+		s.write("a", atOne+"bill")
+		s.until(5, 10)
+		s.expectState("shop/crontab-check", view.JobOK, "")
 	})
 }
