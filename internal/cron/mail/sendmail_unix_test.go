@@ -4,12 +4,15 @@ package mail
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // standIn returns a script in place of sendmail. Its tests are not parallel, because a child that
@@ -34,6 +37,37 @@ func TestSendmailGetsNoRecipientAsAnArgument(t *testing.T) {
 			t.Errorf("sendmail has got %q, %v; want %q", got, err, want)
 		}
 	}
+}
+
+func TestSendmailReadsAFileIfThereIsRoom(t *testing.T) {
+	path := standIn(t, `{ if [ -p /dev/stdin ]; then echo pipe; fi; cat; } >"$0.got"`)
+	tmp := t.TempDir()
+	for dir, want := range map[string]string{tmp: "mail", filepath.Join(tmp, "missing"): "pipe\nmail"} {
+		t.Setenv("TMPDIR", dir)
+		if err := Sendmail(t.Context(), path, testJob(), []byte("mail")); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := os.ReadFile(path + ".got"); err != nil || string(got) != want {
+			t.Errorf("sendmail has got %q, %v; want %q", got, err, want)
+		}
+	}
+	if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
+		t.Errorf("these files are left: %v, %v", left, err)
+	}
+}
+
+func TestUnkillableSendmailIsLeftBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeoutCause(t.Context(), sendTime, errTooSlow)
+		defer cancel()
+		never, began := make(chan error), time.Now()
+		defer close(never)
+
+		err := awaitBriefly(ctx, func() error { return <-never })
+		if took := time.Since(began); !errors.Is(err, errTooSlow) || took != sendTime+killTime {
+			t.Errorf("after %s, the error is %v", took, err)
+		}
+	})
 }
 
 func TestFailureOfSendmailIsQuoted(t *testing.T) {

@@ -3,10 +3,13 @@ package pipes
 import (
 	"bytes"
 	"io"
+	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 )
 
 // read returns the lines of a pipe, with "event " before each event.
@@ -58,6 +61,27 @@ func TestEventIsFoundAtEachPlaceOfALongLine(t *testing.T) {
 			t.Errorf("after %d bytes, the pipe ends with %q", length, strings.TrimLeft(got, "x"))
 		}
 	}
+}
+
+// fullPipe takes one byte with each write.
+type fullPipe struct{ bytes.Buffer }
+
+func (p *fullPipe) Write(data []byte) (int, error) {
+	p.WriteByte(data[0])
+	if len(data) > 1 {
+		return 1, &os.PathError{Op: "write", Err: syscall.EAGAIN}
+	}
+	return 1, nil
+}
+
+func TestEventWaitsForAFullPipe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, pipe := NewMark(), new(fullPipe)
+		n, err := io.WriteString(m.Writer(pipe), "{}\n")
+		if got := read(m, pipe); n != 3 || err != nil || !slices.Equal(got, []string{"event {}"}) {
+			t.Errorf("the write returns %d and %v, and the pipe has %q", n, err, got)
+		}
+	})
 }
 
 func TestOnlyTheOrderMeansStopping(t *testing.T) {
