@@ -180,6 +180,11 @@ func (m *machine) memoryBelow(pid int) (bytes float64) {
 		for field := range strings.FieldsSeq(string(text)) {
 			descendant, err := strconv.Atoi(field)
 			m.must(err)
+			line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", descendant))
+			m.must(err)
+			if strings.Contains(string(line), standInCommand) {
+				continue // All jobs share it.
+			}
 			bytes += m.proc(descendant, "status", "RssAnon:", 0)*1024 + m.memoryBelow(descendant)
 		}
 	}

@@ -1,0 +1,14 @@
+//go:build !unix
+
+package pipes
+
+import (
+	"errors"
+	"os"
+)
+
+// Runners exist only on Unix.
+
+func socketPair() (near, far *os.File, err error) { return nil, nil, errors.ErrUnsupported }
+func encodeFD(uintptr) []byte                     { return nil }
+func decodeFDs([]byte) []*os.File                 { return nil }
