@@ -163,6 +163,22 @@ func TestSlowClockProlongsNoPause(t *testing.T) {
 	})
 }
 
+func TestCorrectedClockMakesNoCheckOverdue(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", "0 5 * * * bill")
+		s.setClock(s.machines["a"], 30*time.Minute)
+		s.start("a")
+		s.until(29, 10)
+
+		s.setClock(s.machines["a"], 0)
+		s.until(45, 10)
+		list, err := s.cluster.Peer("c").Jobs(s.t.Context(), "shop/crontab-check")
+		if err != nil || len(list.Jobs) != 1 || list.Jobs[0].State.Alarming() {
+			s.t.Errorf("the check of a healthy runner is %+v, %v", list.Jobs, err)
+		}
+	})
+}
+
 func TestCorrectedClockHidesNoProblem(t *testing.T) {
 	onSite(t, func(s *site) {
 		s.write("a", atOne+"bill")
