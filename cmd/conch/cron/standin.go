@@ -25,47 +25,55 @@ const (
 type standIn struct {
 	log *log
 
-	mu      sync.Mutex
-	process *exec.Cmd // nil while none runs
-	socket  *pipes.Depositor
+	mu       sync.Mutex
+	deposits map[pipes.Mark]pipes.Deposit
+	process  *exec.Cmd // nil while none runs
+	socket   *pipes.Depositor
 }
 
-// add leaves a pipe with the stand-in. If that fails, the job runs all the same.
+// add leaves a pipe with the stand-in. If that fails, the job runs all the same. The pipe must stay open
+// until remove has returned.
 func (s *standIn) add(d pipes.Deposit) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.deposits == nil {
+		s.deposits = make(map[pipes.Mark]pipes.Deposit)
+	}
+	s.deposits[d.Mark] = d
 
-	// Somebody may have killed or stopped the process since the last job.
-	if s.process != nil {
-		err := s.socket.Add(d)
-		if err == nil {
-			return
-		}
-		s.kill()
-	}
-
-	err := s.start()
-	if err == nil {
-		err = s.socket.Add(d)
-	}
-	if err != nil {
-		s.log.warn(d.Job, fmt.Sprintf("if conch cron is killed now, this job loses its output: cannot start a stand-in: %v", err))
-	}
+	s.tell(func() error { return s.socket.Add(d) })
 }
 
 // remove takes back a pipe that has ended, or that has another reader.
 func (s *standIn) remove(mark pipes.Mark) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.process == nil {
+	delete(s.deposits, mark)
+
+	s.tell(func() error { return s.socket.Remove(mark) })
+}
+
+// tell sends a change to the process. If none runs, or somebody has killed or stopped it, a new process
+// gets all pipes instead.
+func (s *standIn) tell(send func() error) {
+	if s.process != nil {
+		err := send()
+		if err == nil {
+			return
+		}
+		s.kill()
+	}
+	if len(s.deposits) == 0 {
 		return
 	}
-	err := s.socket.Remove(mark)
+
+	err := s.start()
 	if err != nil {
-		s.kill()
+		s.log.warn("", fmt.Sprintf("if conch cron is killed now, its jobs lose their output: cannot start a stand-in: %v", err))
 	}
 }
 
+// start starts a process, and gives it all pipes.
 func (s *standIn) start() error {
 	socket, far, err := pipes.NewDepositor()
 	if err != nil {
@@ -81,6 +89,14 @@ func (s *standIn) start() error {
 		return err
 	}
 	s.process, s.socket = process, socket
+
+	for _, d := range s.deposits {
+		err := socket.Add(d)
+		if err != nil {
+			s.kill()
+			return err
+		}
+	}
 	return nil
 }
 
@@ -96,6 +112,7 @@ func (s *standIn) kill() {
 func (s *standIn) dismiss() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	clear(s.deposits)
 	if s.process != nil {
 		s.kill()
 	}

@@ -74,6 +74,10 @@ func (d *Depositor) send(deposit Deposit, descriptors []byte) error {
 
 	_ = d.socket.SetWriteDeadline(time.Now().Add(depositTime)) // If the socket is closed, the write fails, too.
 	n, _, err := d.socket.WriteMsgUnix(message, descriptors, nil)
+	for isFull(err) { // The deadline ends this loop with another error.
+		time.Sleep(fullPipeTime)
+		n, _, err = d.socket.WriteMsgUnix(message, descriptors, nil)
+	}
 	if err == nil && n < len(message) {
 		_, err = d.socket.Write(message[n:])
 	}

@@ -3,6 +3,7 @@
 package pipes
 
 import (
+	"errors"
 	"os"
 	"syscall"
 )
@@ -18,6 +19,12 @@ func socketPair() (near, far *os.File, err error) {
 	syscall.CloseOnExec(fds[0])
 	syscall.CloseOnExec(fds[1])
 	return os.NewFile(uintptr(fds[0]), "stand-in"), os.NewFile(uintptr(fds[1]), "conch cron"), nil
+}
+
+// isFull reports whether a socket has no room for a descriptor. Linux waits for room, but macOS and the BSDs
+// may fail instead.
+func isFull(err error) bool {
+	return errors.Is(err, syscall.EMSGSIZE) || errors.Is(err, syscall.ENOBUFS)
 }
 
 func encodeFD(fd uintptr) []byte { return syscall.UnixRights(int(fd)) }
