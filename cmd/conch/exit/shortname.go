@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/access/secret"
 	"github.com/conchlock/conch/internal/text/age"
 	"github.com/conchlock/conch/internal/text/words"
-	"github.com/conchlock/conch/view"
 )
 
 const (
@@ -25,21 +25,16 @@ const (
 	mostSuggestions = 5
 )
 
-// A JobLister is a client or a peer.
-type JobLister interface {
-	Jobs(ctx context.Context, prefix string) (view.Jobs, error)
-}
-
 // SuggestWholeName ends a command that may have got the short name of a job, such as report for shop/report.
 // If that is so, the command's last words are the corrected command line. The result has the exit code of err.
-func SuggestWholeName(cmd *cobra.Command, from JobLister, name string, err error) error {
+func SuggestWholeName(cmd *cobra.Command, c *client.Client, name string, err error) error {
 	result, coded := errors.AsType[Error](err)
 	peerHasAnswered := err == nil || slices.Contains([]int{False, NotAcquired}, result.Code)
 	if !peerHasAnswered || name == "" || strings.HasSuffix(name, "/") {
 		return err
 	}
 
-	wholeNames := findWholeNames(cmd.Context(), from, name)
+	wholeNames := findWholeNames(cmd.Context(), c, name)
 	if len(wholeNames) == 0 {
 		return err
 	}
@@ -61,16 +56,16 @@ func SuggestWholeName(cmd *cobra.Command, from JobLister, name string, err error
 }
 
 // findWholeNames returns the result of show.WholeNames for all jobs. It returns none if the peer cannot tell.
-func findWholeNames(ctx context.Context, from JobLister, name string) []string {
+func findWholeNames(ctx context.Context, c *client.Client, name string) []string {
 	ctx, cancel := context.WithTimeout(ctx, suggestTime)
 	defer cancel()
 
 	// The name is usually right, and the list of all jobs may be long.
-	list, err := from.Jobs(ctx, name)
+	list, err := c.Jobs(ctx, name)
 	if err != nil || show.HasJob(list.Jobs, name) {
 		return nil
 	}
-	list, err = from.Jobs(ctx, "")
+	list, err = c.Jobs(ctx, "")
 	if err != nil || list.Stale {
 		return nil
 	}

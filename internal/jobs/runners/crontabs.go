@@ -14,8 +14,8 @@ import (
 const (
 	// lookTime bounds all lookups of Find, which only adds details to a list.
 	lookTime = 3 * time.Second
-	// lookBatch is how many locks are looked up at once.
-	lookBatch = 16
+	// lookBatch is how many locks are looked up at once. Each batch may have to wait for a silent peer.
+	lookBatch = 128
 )
 
 // Crontabs has the runners of some crontabs, by the crontab's name. A missing entry means that they are not known.
@@ -24,7 +24,7 @@ type Crontabs map[string]Runners
 // Look returns the view of one lock, as client.Client.Look does.
 type Look func(ctx context.Context, lock string) (view.View, error)
 
-// Find looks up the runners of the crontabs that have a job in the list. It leaves out those whose lookup fails.
+// Find looks up the runners of the crontabs that have a job in the list, as [LookUp] does.
 func Find(ctx context.Context, look Look, jobs []view.Job) Crontabs {
 	var names []string
 	for i := range jobs {
@@ -35,13 +35,23 @@ func Find(ctx context.Context, look Look, jobs []view.Job) Crontabs {
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names)
 
 	ctx, cancel := context.WithTimeout(ctx, lookTime)
 	defer cancel()
+	return LookUp(ctx, look, names)
+}
+
+// LookUp returns the runners of the crontabs with the given names, which may repeat. It leaves out the
+// crontabs whose lookup fails, or has not begun when ctx ends.
+func LookUp(ctx context.Context, look Look, names []string) Crontabs {
 	found := make(Crontabs)
 	var mu sync.Mutex
-	for batch := range slices.Chunk(slices.Compact(names), lookBatch) {
+	distinct := slices.Compact(slices.Sorted(slices.Values(names)))
+	for batch := range slices.Chunk(distinct, lookBatch) {
+		if ctx.Err() != nil {
+			break
+		}
+
 		var all sync.WaitGroup
 		for _, name := range batch {
 			all.Go(func() {
@@ -51,7 +61,7 @@ func Find(ctx context.Context, look Look, jobs []view.Job) Crontabs {
 				}
 				mu.Lock()
 				defer mu.Unlock()
-				found[name] = Of(&v, cronname.Lock(name))
+				found[name] = inView(&v, cronname.Lock(name))
 			})
 		}
 		all.Wait()
