@@ -166,7 +166,7 @@ func TestRestartIsSilentAndOutageIsNot(t *testing.T) {
 		s.Restart("b")
 		s.Restart("c")
 		s.Settle()
-		s.once("abc", "OVER: voter c is down"+seen+"\nOVER: a can use .*\nOVER: b can use .*")
+		s.once("abc", "OVER: this problem has ended: voter c is down"+seen+"\nOVER: a can use .*\nOVER: b can use .*")
 	})
 }
 
