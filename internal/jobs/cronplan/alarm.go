@@ -81,13 +81,14 @@ func (a *alarm) remember(problems []problem, now time.Time) {
 }
 
 // summarize returns the text of the first problem, and the names of as many others as fit into size bytes.
+// The text may end with a command, so no semicolon may follow: a shell would run the names, too.
 func summarize(problems []problem, size int) string {
 	first, others := problems[0].text, problems[1:]
 	more := func(n int) string {
 		if n == 0 {
 			return ""
 		}
-		return fmt.Sprintf("; and %d more", n)
+		return fmt.Sprintf(", and %d more", n)
 	}
 
 	const ellipsis = "..."
@@ -95,13 +96,13 @@ func summarize(problems []problem, size int) string {
 		first = strings.ToValidUTF8(first[:room-len(ellipsis)], "") + ellipsis
 	}
 
-	text := first
+	text, separator := first, ". Also: "
 	for i, p := range others {
-		longer := text + "; " + p.name
+		longer := text + separator + p.name
 		if len(longer+more(len(others)-i-1)) > size {
 			return text + more(len(others)-i)
 		}
-		text = longer
+		text, separator = longer, ", "
 	}
 	return text
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -42,6 +43,7 @@ func (h *Health) Report(job string, err error) {
 // An Inspection is what the active runner has seen for a check.
 type Inspection struct {
 	Who     string // the active runner
+	Dir     string // its working directory
 	Version Version
 	Lock    view.Lock // the crontab's
 	Unseen  error     // why Lock is not known
@@ -57,7 +59,7 @@ type Result struct {
 
 // Check returns all present problems.
 func (h *Health) Check(seen Inspection, now time.Time) (r Result) {
-	problems := slices.Concat(fileProblems(seen.Version), h.jobProblems(seen))
+	problems := slices.Concat(fileProblems(seen), h.jobProblems(seen))
 
 	// The standbys' problems must not end, and then count as new, because one look has failed.
 	if seen.Unseen == nil {
@@ -65,7 +67,7 @@ func (h *Health) Check(seen Inspection, now time.Time) (r Result) {
 	} else {
 		problems = append(problems, problem{name: "the other runners are not seen", text: "cannot see the other runners: " + seen.Unseen.Error(), flaps: true})
 	}
-	problems = append(problems, h.standbyProblems()...)
+	problems = append(problems, h.standbyProblems(seen)...)
 
 	difference, differ := h.compareFiles(seen)
 	if !differ {
@@ -83,13 +85,24 @@ func (h *Health) Check(seen Inspection, now time.Time) (r Result) {
 	return r
 }
 
-func fileProblems(v Version) []problem {
-	const name, stillRuns = "the file cannot be used", "the previous crontab still runs, because "
-	switch {
-	case errors.Is(v.Refused, errCutOff):
+// checkCommand returns the command that says what is wrong with the file. The flag comes first, so a
+// command that was cut short cannot start a runner.
+func (seen Inspection) checkCommand() string {
+	file := seen.Version.Path
+	if !path.IsAbs(file) {
+		file = path.Join(seen.Dir, file)
+	}
+	return "conch cron --check " + words.ForShell(seen.Version.Name, file)
+}
+
+func fileProblems(seen Inspection) []problem {
+	const name = "the file cannot be used"
+	stillRuns := seen.Who + " runs its previous crontab, because "
+	switch refused := seen.Version.Refused; {
+	case errors.Is(refused, errCutOff):
 		return []problem{{name: name, text: stillRuns + errCutOff.Error()}}
-	case v.Refused != nil:
-		return []problem{{name: name, text: stillRuns + name + ": run conch cron with --check"}}
+	case refused != nil:
+		return []problem{{name: name, text: stillRuns + name + ". Run there: " + seen.checkCommand()}}
 	}
 	return nil
 }
@@ -122,11 +135,12 @@ func IsBlocked(j *crontab.Job, lingered time.Duration, now time.Time) bool {
 	return j.HasRecord() && now.Sub(firstDelayed) >= blockTime
 }
 
-func (h *Health) standbyProblems() (problems []problem) {
+func (h *Health) standbyProblems(seen Inspection) (problems []problem) {
 	for _, r := range h.standbys {
 		if r.Version == "" {
 			name := r.Who + " cannot use its file"
-			problems = append(problems, problem{name: name, text: name + ": run conch cron with --check there, and end the file with a newline"})
+			text := name + ". End the file with a newline, and run there: " + seen.checkCommand()
+			problems = append(problems, problem{name: name, text: text})
 		}
 		if r.BlocksJob { // The run is from the time when that runner was active.
 			text := fmt.Sprintf("a job waits for its background processes at %s: see the log of conch cron there", r.Who)

@@ -55,6 +55,19 @@ func TestAlarmNamesTheMachineThatDiffers(t *testing.T) {
 	}
 }
 
+func TestAlarmForABadFileHasMachineAndCommand(t *testing.T) {
+	const command = "un there: conch cron --check shop '/srv/my shop/tab'"
+	good := Version{File: fileOf(t, "@daily a")}
+	bad := Version{File: good.File, Refused: errors.New("a bad line")}
+	for machine, seen := range map[string]Inspection{"app@a": {Version: bad}, "app@b": {Version: good, Lock: queue("")}} {
+		seen.Who, seen.Dir = "app@a", "/srv/my shop"
+		text := fmt.Sprint(new(Health).Check(seen, at(0, 0)).Problem)
+		if !strings.Contains(text, ": "+machine+" ") || !strings.HasSuffix(text, command) {
+			t.Errorf("the alarm for the file of %s is %q", machine, text)
+		}
+	}
+}
+
 func TestEachNewProblemChangesTheAlarmOnce(t *testing.T) {
 	var h Health
 	var id string
@@ -67,16 +80,16 @@ func TestEachNewProblemChangesTheAlarmOnce(t *testing.T) {
 	}{
 		{0, "line", true, "shop/x: exit code 0"},
 		{1, "line", false, "shop/x: exit code 1"},
-		{2, "line file", true, "with --check; shop/x fails"},
-		{3, "file", false, "with --check"},
-		{4, "line file", false, "with --check; shop/x fails"},
+		{2, "line file", true, "--check shop tab. Also: shop/x fails"},
+		{3, "file", false, "--check shop tab"},
+		{4, "line file", false, "--check shop tab. Also: shop/x fails"},
 		{5, "line", false, "shop/x: exit code 5"},
-		{6, "line file", true, "with --check; shop/x fails"},
-		{7, "line file standby", true, "with a newline; the file cannot be used; shop/x fails"},
-		{8, "standby unseen", true, "no majority; app@b cannot use its file"},
-		{9, "standby", false, "with a newline"},
-		{70, "standby", false, "with a newline"},
-		{71, "standby line", true, "exit code 71; app@b cannot use its file"},
+		{6, "line file", true, "--check shop tab. Also: shop/x fails"},
+		{7, "line file standby", true, "--check shop tab. Also: the file cannot be used, shop/x fails"},
+		{8, "standby unseen", true, "no majority. Also: app@b cannot use its file"},
+		{9, "standby", false, "--check shop tab"},
+		{70, "standby", false, "--check shop tab"},
+		{71, "standby line", true, "exit code 71. Also: app@b cannot use its file"},
 	} {
 		seen := Inspection{Version: Version{File: f}}
 		h.Report("shop/x", nil)
@@ -109,7 +122,7 @@ func TestManyProblemsFitIntoTheRecord(t *testing.T) {
 		h.Report(fmt.Sprint("shop/job", i), errors.New(strings.Repeat("ä", 100)))
 	}
 	r := h.Check(Inspection{Version: Version{File: fileOf(t, lines...)}}, at(0, 0))
-	if text := r.Problem.Error(); len(text) > memo.MaxError || !strings.HasSuffix(text, "ä...; and 11 more") {
+	if text := r.Problem.Error(); len(text) > memo.MaxError || !strings.HasSuffix(text, "ä..., and 11 more") {
 		t.Errorf("the alarm has %d bytes: %s", len(text), text)
 	}
 	if got := strings.Count(r.Details, "\n"); got != 12 {
