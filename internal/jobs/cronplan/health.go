@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -43,7 +42,6 @@ func (h *Health) Report(job string, err error) {
 // An Inspection is what the active runner has seen for a check.
 type Inspection struct {
 	Who     string // the active runner
-	Dir     string // its working directory
 	Version Version
 	Lock    view.Lock // the crontab's
 	Unseen  error     // why Lock is not known
@@ -67,7 +65,7 @@ func (h *Health) Check(seen Inspection, now time.Time) (r Result) {
 	} else {
 		problems = append(problems, problem{name: "the other runners are not seen", text: "cannot see the other runners: " + seen.Unseen.Error(), flaps: true})
 	}
-	problems = append(problems, h.standbyProblems(seen)...)
+	problems = append(problems, h.standbyProblems(seen.Version)...)
 
 	difference, differ := h.compareFiles(seen)
 	if !differ {
@@ -85,15 +83,9 @@ func (h *Health) Check(seen Inspection, now time.Time) (r Result) {
 	return r
 }
 
-// checkCommand returns the command that says what is wrong with the file. The flag comes first, so a
-// command that was cut short cannot start a runner.
-func (seen Inspection) checkCommand() string {
-	file := seen.Version.Path
-	if !path.IsAbs(file) {
-		file = path.Join(seen.Dir, file)
-	}
-	return "conch cron --check " + words.ForShell(seen.Version.Name, file)
-}
+// checkCommand returns the command that says what is wrong with a file. It has no path, because a standby
+// may use another one, and because a long path would not fit into the alarm.
+func checkCommand(v Version) string { return "conch cron " + v.Name + " FILE --check" }
 
 func fileProblems(seen Inspection) []problem {
 	const name = "the file cannot be used"
@@ -102,7 +94,7 @@ func fileProblems(seen Inspection) []problem {
 	case errors.Is(refused, errCutOff):
 		return []problem{{name: name, text: stillRuns + errCutOff.Error()}}
 	case refused != nil:
-		return []problem{{name: name, text: stillRuns + name + ". Run there: " + seen.checkCommand()}}
+		return []problem{{name: name, text: stillRuns + name + ". Run there: " + checkCommand(seen.Version)}}
 	}
 	return nil
 }
@@ -135,11 +127,11 @@ func IsBlocked(j *crontab.Job, lingered time.Duration, now time.Time) bool {
 	return j.HasRecord() && now.Sub(firstDelayed) >= blockTime
 }
 
-func (h *Health) standbyProblems(seen Inspection) (problems []problem) {
+func (h *Health) standbyProblems(v Version) (problems []problem) {
 	for _, r := range h.standbys {
 		if r.Version == "" {
 			name := r.Who + " cannot use its file"
-			text := name + ". End the file with a newline, and run there: " + seen.checkCommand()
+			text := name + ". End the file with a newline, and run there: " + checkCommand(v)
 			problems = append(problems, problem{name: name, text: text})
 		}
 		if r.BlocksJob { // The run is from the time when that runner was active.

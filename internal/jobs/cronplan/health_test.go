@@ -56,11 +56,12 @@ func TestAlarmNamesTheMachineThatDiffers(t *testing.T) {
 }
 
 func TestAlarmForABadFileHasMachineAndCommand(t *testing.T) {
-	const command = "un there: conch cron --check shop '/srv/my shop/tab'"
+	const active = "ubuntu@ip-172-31-22-104.ec2.internal"
+	const command = "un there: conch cron shop FILE --check"
 	good := Version{File: fileOf(t, "@daily a")}
 	bad := Version{File: good.File, Refused: errors.New("a bad line")}
-	for machine, seen := range map[string]Inspection{"app@a": {Version: bad}, "app@b": {Version: good, Lock: queue("")}} {
-		seen.Who, seen.Dir = "app@a", "/srv/my shop"
+	for machine, seen := range map[string]Inspection{active: {Version: bad}, "app@b": {Version: good, Lock: queue("")}} {
+		seen.Who = active
 		text := fmt.Sprint(new(Health).Check(seen, at(0, 0)).Problem)
 		if !strings.Contains(text, ": "+machine+" ") || !strings.HasSuffix(text, command) {
 			t.Errorf("the alarm for the file of %s is %q", machine, text)
@@ -80,15 +81,15 @@ func TestEachNewProblemChangesTheAlarmOnce(t *testing.T) {
 	}{
 		{0, "line", true, "shop/x: exit code 0"},
 		{1, "line", false, "shop/x: exit code 1"},
-		{2, "line file", true, "--check shop tab. Also: shop/x fails"},
-		{3, "file", false, "--check shop tab"},
-		{4, "line file", false, "--check shop tab. Also: shop/x fails"},
+		{2, "line file", true, "FILE --check. Also: shop/x fails"},
+		{3, "file", false, "FILE --check"},
+		{4, "line file", false, "FILE --check. Also: shop/x fails"},
 		{5, "line", false, "shop/x: exit code 5"},
-		{6, "line file", true, "--check shop tab. Also: shop/x fails"},
-		{7, "line file standby", true, "--check shop tab. Also: the file cannot be used, shop/x fails"},
+		{6, "line file", true, "FILE --check. Also: shop/x fails"},
+		{7, "line file standby", true, "FILE --check. Also: the file cannot be used, shop/x fails"},
 		{8, "standby unseen", true, "no majority. Also: app@b cannot use its file"},
-		{9, "standby", false, "--check shop tab"},
-		{70, "standby", false, "--check shop tab"},
+		{9, "standby", false, "FILE --check"},
+		{70, "standby", false, "FILE --check"},
 		{71, "standby line", true, "exit code 71. Also: app@b cannot use its file"},
 	} {
 		seen := Inspection{Version: Version{File: f}}
