@@ -21,3 +21,19 @@ func TestInterruptTakesNoRoom(t *testing.T) {
 		t.Errorf("the memo has grown from %d to %d bytes, or its run is over", before, m.size())
 	}
 }
+
+// Only a run that has left no result has an unknown end.
+func TestInstantFailureHasAnEnd(t *testing.T) {
+	m, now := new(Memo), time.Now()
+	if _, err := m.BeginStart(Start{Run: Run{Key: "k", At: now}}, 7); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.Fail(7, now, 0, "no paper"); err != nil {
+		t.Fatal(err)
+	}
+
+	failure := m.Job("x", 0, now).Failure
+	if _, known := failure.End(); !known {
+		t.Errorf("the end of %+v is unknown", failure)
+	}
+}
