@@ -41,7 +41,7 @@ func TestCheckRecordsAllProblems(t *testing.T) {
 		s.until(2, 10)
 		s.write("a", "0 25 * * * wrong")
 		s.until(3, 10)
-		s.expectState("shop/crontab-check", view.JobFailed, "conch cron shop FILE --check. Also: shop/y fails")
+		s.expectState("shop/crontab-check", view.JobFailed, "conch cron --check shop FILE. Also: shop/y fails")
 
 		h, err := s.cluster.Peer("c").History(s.t.Context(), "shop/crontab-check")
 		s.must(nil, err)

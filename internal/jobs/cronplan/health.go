@@ -84,8 +84,9 @@ func (h *Health) Check(seen Inspection, now time.Time) (r Result) {
 }
 
 // checkCommand returns the command that says what is wrong with a file. It has no path, because a standby
-// may use another one, and because a long path would not fit into the alarm.
-func checkCommand(v Version) string { return "conch cron " + v.Name + " FILE --check" }
+// may use another one, and because a long path would not fit into the alarm. The flag comes first, so that a
+// command that was cut short cannot start a runner.
+func checkCommand(v Version) string { return "conch cron --check " + v.Name + " FILE" }
 
 func fileProblems(seen Inspection) []problem {
 	const name = "the file cannot be used"

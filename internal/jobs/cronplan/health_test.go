@@ -57,7 +57,7 @@ func TestAlarmNamesTheMachineThatDiffers(t *testing.T) {
 
 func TestAlarmForABadFileHasMachineAndCommand(t *testing.T) {
 	const active = "ubuntu@ip-172-31-22-104.ec2.internal"
-	const command = "un there: conch cron shop FILE --check"
+	const command = "un there: conch cron --check shop FILE"
 	good := Version{File: fileOf(t, "@daily a")}
 	bad := Version{File: good.File, Refused: errors.New("a bad line")}
 	for machine, seen := range map[string]Inspection{active: {Version: bad}, "app@b": {Version: good, Lock: queue("")}} {
@@ -65,6 +65,18 @@ func TestAlarmForABadFileHasMachineAndCommand(t *testing.T) {
 		text := fmt.Sprint(new(Health).Check(seen, at(0, 0)).Problem)
 		if !strings.Contains(text, ": "+machine+" ") || !strings.HasSuffix(text, command) {
 			t.Errorf("the alarm for the file of %s is %q", machine, text)
+		}
+	}
+}
+
+// Without --check, the command would start a runner.
+func TestCutAlarmNeverNamesTheCrontabWithoutCheck(t *testing.T) {
+	bad := Version{File: fileOf(t, "@daily a"), Refused: errors.New("a bad line")}
+	for size := range memo.MaxError {
+		seen := Inspection{Version: bad, Who: strings.Repeat("m", size)}
+		text := fmt.Sprint(new(Health).Check(seen, at(0, 0)).Problem)
+		if strings.Contains(text, " shop") && !strings.Contains(text, "--check") {
+			t.Fatalf("with a machine's name of %d bytes, the alarm is %q", size, text)
 		}
 	}
 }
@@ -81,15 +93,15 @@ func TestEachNewProblemChangesTheAlarmOnce(t *testing.T) {
 	}{
 		{0, "line", true, "shop/x: exit code 0"},
 		{1, "line", false, "shop/x: exit code 1"},
-		{2, "line file", true, "FILE --check. Also: shop/x fails"},
-		{3, "file", false, "FILE --check"},
-		{4, "line file", false, "FILE --check. Also: shop/x fails"},
+		{2, "line file", true, "--check shop FILE. Also: shop/x fails"},
+		{3, "file", false, "--check shop FILE"},
+		{4, "line file", false, "--check shop FILE. Also: shop/x fails"},
 		{5, "line", false, "shop/x: exit code 5"},
-		{6, "line file", true, "FILE --check. Also: shop/x fails"},
-		{7, "line file standby", true, "FILE --check. Also: the file cannot be used, shop/x fails"},
+		{6, "line file", true, "--check shop FILE. Also: shop/x fails"},
+		{7, "line file standby", true, "--check shop FILE. Also: the file cannot be used, shop/x fails"},
 		{8, "standby unseen", true, "no majority. Also: app@b cannot use its file"},
-		{9, "standby", false, "FILE --check"},
-		{70, "standby", false, "FILE --check"},
+		{9, "standby", false, "--check shop FILE"},
+		{70, "standby", false, "--check shop FILE"},
 		{71, "standby line", true, "exit code 71. Also: app@b cannot use its file"},
 	} {
 		seen := Inspection{Version: Version{File: f}}
