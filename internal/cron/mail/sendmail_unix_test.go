@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/conchlock/conch/internal/jobs/crontab"
 )
 
 // standIn returns a script in place of sendmail. Its tests are not parallel, because a child that
@@ -81,15 +83,17 @@ func TestFailureOfSendmailIsQuoted(t *testing.T) {
 	}
 }
 
-func TestHangingSendmailIsKilledWithItsChildren(t *testing.T) {
-	path := standIn(t, `trap '' TERM; sleep 1000 >"$0.fifo"; exit`)
+func TestHangingSendmailIsKilledAndQuoted(t *testing.T) {
+	path := standIn(t, `echo 'Permission denied' >&2; trap '' TERM; sleep 1000 >"$0.fifo"; exit`)
 	if err := syscall.Mkfifo(path+".fifo", 0o600); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	result := make(chan error)
-	go func() { result <- Sendmail(ctx, path, testJob(), nil) }()
+	warnings := make(chan string, 1)
+	sender := NewSender(Config{
+		Deliver: func(ctx context.Context, j *crontab.Job, mail []byte) error { return Sendmail(ctx, path, j, mail) },
+		Warn:    func(_, text string) { warnings <- text },
+	})
+	sender.send(testJob(), nil)
 
 	// The pipe opens when the child has started, and ends when the child does.
 	fifo, err := os.Open(path + ".fifo")
@@ -97,11 +101,13 @@ func TestHangingSendmailIsKilledWithItsChildren(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer fifo.Close()
-	cancel()
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	sender.Close(stopped)
 	if _, err := io.ReadAll(fifo); err != nil {
 		t.Error(err)
 	}
-	if <-result == nil {
-		t.Error("the mail counts as sent")
+	if got, want := <-warnings, errStopped.Error()+`, and said "Permission denied"`; !strings.HasSuffix(got, want) {
+		t.Errorf("the warning is %q, want %q", got, want)
 	}
 }
