@@ -53,8 +53,9 @@ services:
     secrets: [shop]
     deploy: {replicas: 2}
     restart: always
-    stop_grace_period: 30s # Runs may go on for --drain, which is 20 seconds, and then need time to end.
+    stop_grace_period: 2m # --drain, which is 20 seconds, and 100 seconds more in which the runs are ended
     read_only: true
+    tmpfs: [/tmp] # msmtp and many jobs need temporary files.
     cap_drop: ["ALL"]
     security_opt: ["no-new-privileges:true"]
 
