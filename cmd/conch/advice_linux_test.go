@@ -55,7 +55,7 @@ func followAdvice(m *machine, kind holdkind.Kind, source string, alive bool) {
 		_ = holder.In.Close()
 		m.await(nextWork)
 		if kind == holdkind.Lease { // A long lease shows no sign of the death at first.
-			m.await("conch jobs | grep 'waits until'")
+			m.await("conch jobs | grep 'probably dead'")
 		} else {
 			m.await("conch jobs | grep failed")
 		}

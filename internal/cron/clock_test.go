@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/cmdjob"
+	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/view"
 )
@@ -192,5 +195,36 @@ func TestCorrectedClockHidesNoProblem(t *testing.T) {
 		s.write("a", atOne+"bill")
 		s.until(5, 10)
 		s.expectState("shop/crontab-check", view.JobOK, "")
+	})
+}
+
+// runAhead records the successes that a job for each minute has had up to a minute, while all clocks were ahead.
+func (s *site) runAhead(job string, lastMinute int) {
+	schedule, err := period.Cron("* * * * *", "")
+	s.must(schedule, err)
+	s.must(nil, cmdjob.Edit(s.t.Context(), s.cluster.Peer("c").Mutex(job), func(record *memo.Memo) {
+		for minute := range lastMinute + 1 {
+			at := s.epoch.Add(time.Duration(minute) * time.Minute)
+			s.must(nil, record.Complete(memo.Start{Run: memo.Run{Key: schedule.At(at).Key(), By: "app@a", At: at}}, 0, at))
+		}
+	}))
+}
+
+func TestOnlyTheCheckRepeatsTimesOfACorrectedClock(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", "# conch: bill", "* * * * * bill")
+		s.start("a")
+		s.until(0, 20)
+		s.runAhead("shop/bill", 20)
+		s.runAhead("shop/crontab-check", 20)
+
+		s.until(2, 10)
+		s.expectState("shop/bill", view.JobOverdue, "")
+		s.expectState("shop/crontab-check", view.JobOK, "")
+
+		s.must(s.cluster.Peer("c").Forget(s.t.Context(), "shop/bill", 0, "", conch.Request{By: "operator", Reason: "a test"}))
+		s.until(3, 10)
+		s.expect("bill", "3a")
+		s.expectState("shop/bill", view.JobOK, "")
 	})
 }

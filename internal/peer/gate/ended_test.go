@@ -119,7 +119,7 @@ func TestExpiredRunRecordsWhatIsCertain(t *testing.T) {
 				holder := c.Client(tc.peer)
 				c.lock(holder.Mutex("x"), conch.WithLease(length), conch.Once("k"), conch.WithWarnings(func(string) {}))
 				pass(reservation.RenewAfter(length))
-				want := "last renewed at " + time.Now().UTC().Format(time.DateTime) + " UTC; when the lease expired, " + tc.want
+				want := "last renewed " + reservation.RenewAfter(length).String() + " into the run; when the lease expired, " + tc.want
 				pass(time.Second)
 				if c.CutClient(holder); tc.crash {
 					c.Crash(tc.peer)

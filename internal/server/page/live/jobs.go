@@ -67,7 +67,8 @@ func jobsOf(s Source) question {
 		for _, j := range list.Jobs {
 			d := digest(j, nil, list.At.Local())
 			// All lines of a crontab have the same advice, so the list keeps only the command for a rerun.
-			if rerun := j.RerunLine("To run it again"); slices.Contains(d.Steps, rerun) {
+			// A dead run also keeps the command that ends the wait.
+			if rerun := j.RerunLine("To run it again"); j.Unknown == nil && slices.Contains(d.Steps, rerun) {
 				d.Steps = []view.Action{rerun}
 			}
 			n.Digests[j.Name] = d
