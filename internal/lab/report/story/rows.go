@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/conchlock/conch/internal/lab/report/wording"
@@ -14,31 +15,69 @@ import (
 // rows writes what is told, a row for each step. What is not ordered with the
 // request comes after it, and what is not ordered with the entry before that.
 func (t *tale) rows() []Row {
-	var first, between, last []Row
+	var first, between, last, notes []Row
 	for _, st := range t.steps {
-		var told []*node
-		for _, n := range st.nodes {
-			if t.told[n] {
-				told = append(told, n)
-			}
-		}
-		if len(told) == 0 {
-			continue
-		}
-		row := Row{Clock: told[0].Clock, Peer: told[0].Peer, Clauses: t.clauses(told)}
-		if t.request != nil {
-			row.Since = told[0].At.Sub(t.request.At)
+		told, late := t.toldOf(st)
+		for _, n := range late {
+			notes = append(notes, t.row([]*node{n}))
 		}
 		switch {
+		case len(told) == 0:
 		case st == t.enter.step:
-			last = append(last, row)
+			last = append(last, t.row(told))
 		case st == t.request.step:
-			first = append(first, row)
+			first = append(first, t.row(told))
 		default:
-			between = append(between, row)
+			between = append(between, t.row(told))
 		}
 	}
+
+	for _, note := range notes {
+		between = slices.Insert(between, placeOf(note, between), note)
+	}
 	return slices.Concat(first, between, last)
+}
+
+// stepTime is by how much the times of a step's own events may differ.
+const stepTime = 10 * time.Millisecond
+
+// toldOf returns the events of a step that are told. A note about a long wait does not move the clock, so
+// it belongs to the peer's last step, which may be seconds ago. Such notes are returned as late.
+func (t *tale) toldOf(st *step) (told, late []*node) {
+	for _, n := range st.nodes {
+		switch {
+		case !t.told[n]:
+		case n.Kind == trace.Note && n.At.Sub(st.first().At) > stepTime:
+			late = append(late, n)
+		default:
+			told = append(told, n)
+		}
+	}
+	return told, late
+}
+
+// placeOf returns where a late note belongs: between the steps of its peer, and there by its time.
+func placeOf(note Row, rows []Row) int {
+	place := 0
+	for i, r := range rows {
+		own := r.Peer == note.Peer
+		if own && r.Clock > note.Clock {
+			break
+		}
+		if own || r.Since <= note.Since {
+			place = i + 1
+		}
+	}
+	return place
+}
+
+// row tells events that a peer has recorded at one time.
+func (t *tale) row(nodes []*node) Row {
+	row := Row{Clock: nodes[0].Clock, Peer: nodes[0].Peer, Clauses: t.clauses(nodes)}
+	if t.request != nil {
+		row.Since = nodes[0].At.Sub(t.request.At)
+	}
+	return row
 }
 
 // Text says in a sentence what the peer did. The reason of a crash is only a phrase, such as
