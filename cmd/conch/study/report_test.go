@@ -24,7 +24,7 @@ import (
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 )
 
-var rewrite = flag.Bool("rewrite", false, "make the report in docs/report anew")
+var rewrite = flag.Bool("rewrite", false, "make the reports in docs/report anew")
 
 // handIn has the report that is handed in, and the runs that it was made from.
 const handIn = "../../../docs/report"
@@ -35,12 +35,12 @@ var handInRuns = []string{"three", "five", "serf"}
 // handInFlags are the flags with which it was made.
 var handInFlags = []string{"--assignment", "--repository=https://github.com/conchlock/conch"}
 
-// makeReport makes a report of those runs, in a folder of its own, and returns that.
-func makeReport(t *testing.T, flags ...string) (dir string) {
+// makeReport makes a report of some runs in handIn, in a folder of its own, and returns that.
+func makeReport(t *testing.T, runs []string, flags ...string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	args := append([]string{"report", "-o", filepath.Join(dir, "report.pdf"), "--html", filepath.Join(dir, "report.html")}, flags...)
-	for _, run := range handInRuns {
+	for _, run := range runs {
 		args = append(args, filepath.Join(handIn, run))
 	}
 	if code, out, stderr := runConch(t, args...); code != exit.OK || out != "" {
@@ -49,18 +49,24 @@ func makeReport(t *testing.T, flags ...string) (dir string) {
 	return dir
 }
 
-// TestHandIn wants the report that is handed in to be the one of the traces beside
-// it. How well a PDF is compressed depends on the version of Go, so what is in it
-// is compared.
+// TestHandIn wants the finished reports to be those of the traces beside them.
 func TestHandIn(t *testing.T) {
 	t.Parallel()
-	dir := makeReport(t, handInFlags...)
-	for _, name := range []string{"report.html", "report.pdf"} {
+	compareReport(t, handInRuns, "", "report.html", "report.pdf")
+	compareReport(t, []string{"ricart-agrawala/file", "ricart-agrawala/flags", "ricart-agrawala/serf"}, "ricart-agrawala", "report.pdf")
+}
+
+// compareReport compares files in a folder of handIn with a new report of some runs. How well a PDF is
+// compressed depends on the version of Go, so what is in it is compared.
+func compareReport(t *testing.T, runs []string, folder string, names ...string) {
+	t.Helper()
+	dir := makeReport(t, runs, handInFlags...)
+	for _, name := range names {
 		got, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)
 		}
-		path := filepath.Join(handIn, name)
+		path := filepath.Join(handIn, folder, name)
 		have, err := os.ReadFile(path)
 		if err == nil && bytes.Equal(inflated(have), inflated(got)) {
 			continue
@@ -140,7 +146,7 @@ func TestHandInBelongs(t *testing.T) {
 // same numbers for the same runs.
 func TestHandInAgrees(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(makeReport(t), "report.html"))
+	page, err := os.ReadFile(filepath.Join(makeReport(t, handInRuns), "report.html"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,12 +24,13 @@ const citedAround = 3
 
 // appendix has the logs of all peers, at most so many lines of each beside those
 // that the report refers to. It comes last: by then all references are known.
-func (r *run) appendix(d *draft, most int) error {
+// Upkeep is as for legend.
+func (r *run) appendix(d *draft, most int, upkeep bool) error {
 	d.heading(1, r.id("logs"), fmt.Sprintf("Appendix: the logs of run %d", r.number))
 	d.paragraph("What each peer recorded, line by line: the number of the line in ", mono("NAME"+trace.Suffix), " of the run's folder ", mono(r.name),
 		", the peer's wall clock (UTC), its Lamport time, and what happened. Entries, exits and deaths stand out. References such as ", mono("a:17"), " mean line 17 of the log of peer a.")
 	if r.number == 1 {
-		r.legend(d)
+		r.legend(d, upkeep)
 	}
 	arrived, err := r.arrivedUnacknowledged()
 	if err != nil {
@@ -67,11 +68,13 @@ func (r *run) arrivedUnacknowledged() (map[trace.MessageID]bool, error) {
 	return arrived, nil
 }
 
-// legend explains the words of the logs that the chapters do not use.
-func (r *run) legend(d *draft) {
+// legend explains the words of the logs that the chapters do not use. Upkeep says whether any log has some.
+func (r *run) legend(d *draft, upkeep bool) {
 	text := say("An ", bold("incarnation"), " is one life of a peer, from a start to a stop or crash. After a crash, its clock jumps ahead of ",
-		"all times that it may have used. ", mono("a-1-4"), " names the fourth message of the first incarnation of a. ",
-		bold("Upkeep"), " marks messages that no entry needs.")
+		"all times that it may have used. ", mono("a-1-4"), " names the fourth message of the first incarnation of a.")
+	if upkeep {
+		text = say(text, " ", bold("Upkeep"), " marks messages that no entry needs.")
+	}
 	if p := primer.Of(r.algorithm()); p != nil && p.Logs != "" {
 		text = say(text, " ", p.Logs)
 	}

@@ -8,6 +8,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/conchlock/conch/internal/lab/report/document"
@@ -116,7 +117,11 @@ func (r *run) title() string {
 // what says who ran what.
 func (r *run) what() string {
 	what := wording.Count(len(r.peers), "peer")
-	if name := r.algorithm(); name != "" {
+	name := r.algorithm()
+	if p := primer.Of(name); p != nil {
+		name = p.Title
+	}
+	if name != "" {
 		what += ", " + name
 	}
 	return what
@@ -171,8 +176,9 @@ func appendices(d *draft, runs []*run, o *Options) error {
 	for _, r := range runs {
 		peers += len(r.peers) + 1 // and the shared file
 	}
+	upkeep := slices.ContainsFunc(runs, func(r *run) bool { return r.verdict.Totals.Upkeep > 0 })
 	for _, r := range runs {
-		if err := r.appendix(d, max(1, lines/max(1, peers))); err != nil {
+		if err := r.appendix(d, max(1, lines/max(1, peers)), upkeep); err != nil {
 			return err
 		}
 	}

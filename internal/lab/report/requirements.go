@@ -2,7 +2,7 @@ package report
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/wording"
@@ -16,42 +16,61 @@ func (a *assignment) requirements() {
 	}
 	row("R1: peers, and a critical section that any node may request at any time",
 		say("All peers run the same program, and none coordinates the others. Each peer decides for itself when it asks."),
-		say(to("algorithm", "Section 3"), ". ", a.ofRun(a.calm, a.calm.someLines("requests at ", a.calm.requests()))))
+		say(a.section("algorithm"), ". ", a.ofRun(a.calm, a.calm.someLines("requests at ", a.calm.requests()))))
 	row("R2: safety", say("At most one peer is inside. The algorithm ensures it, and a checker confirms it from the logs."),
-		say(to("why", "Section 7"), ". ", a.ofShown(func(r *run) document.Text { return say("verdict ", bold(verdictIn(r.verdict.Verdict))) })))
+		say(a.section("why"), ". ", a.ofShown(func(r *run) document.Text { return say("verdict ", bold(verdictIn(r.verdict.Verdict))) })))
 	row("R3: liveness", say("Every peer that asks gets in. No request can be passed over forever."),
-		say(to("why", "Section 7"), ". ", a.ofShown(func(r *run) document.Text { return say(r.answered()) })))
-	row("Technical 1: Go", say("The peers and the checker are written in Go."), say(to("start", "Section 1"), "."))
-	row("Technical 2: a README", say(mono("README.md"), " says how to start the system."), say(to("start", "Section 1"), " has the commands."))
+		say(a.section("why"), ". ", a.ofShown(func(r *run) document.Text { return say(r.answered()) })))
+	row("Technical 1: Go", say("The peers and the checker are written in Go."), say(a.section("start"), "."))
+	row("Technical 2: a README", say(mono("README.md"), " says how to start the system."), say(a.section("start"), " has the commands."))
 	row("Technical 3: gRPC", say("Each pair of peers has one gRPC stream in each direction. The service is shown below."),
 		a.ofRun(a.calm, a.calm.someLines("streams open at ", a.calm.contacts)))
 	row("Technical 4: discovery", say("By a file (", mono("--peers-file"), "), the command line (", mono("--peer"), ") or Serf (", mono("--join"), ")."),
 		a.discovery())
 	row("Technical 5: a run with at least three nodes", say("Each node is a process of its own."),
-		say(to("runs", "Section 4"), ". ", a.ofShown(func(r *run) document.Text { return say(wording.Count(len(r.peers), "peer")) })))
+		say(a.section("runs"), ". ", a.ofShown(func(r *run) document.Text { return say(wording.Count(len(r.peers), "peer")) })))
 	row("Technical 6: messages that lead to an entry, and a discussion",
 		say("Sender and receiver log each such message with its Lamport time. The sender adds the reason."),
-		say(to("contention", "Section 5"), " and ", to("crash", "section 6"), ". The logs are in ", to(a.runs[0].id("logs"), "the appendix"), "."))
-	a.part("requirements", "2. The requirements")
+		say(a.discussed(), ". The logs are in ", to(a.runs[0].id("logs"), "the appendix"), "."))
+	a.part("requirements", "The requirements")
 	a.paragraph("The evidence cites the logs in the appendix: ", mono("a:17"), " is line 17 of peer a there, and of the file ", mono("a.ndjson"), ".")
 	a.add(t)
 	a.paragraph("The peers' service is defined in ", mono(schemaFile), ". A ", mono("Frame"), " carries packets, and an ", mono("Answer"),
-		" acknowledges them. Each packet is one message of the algorithm. Shortened:")
-	a.add(document.Code{Lines: strings.Split(schema, "\n")})
+		" acknowledges them. Each message of the algorithm is one ", mono("Packet"), ". This is an excerpt:")
+	a.add(document.Code{Lines: schema(a.described())})
 }
 
-// schema has the lines of schemaFile that a reader needs. A test compares them with the file.
-const (
-	schemaFile = "internal/peer/transport/wire/peers.proto"
-	schema     = `service Peers {
-  rpc Link(stream Frame) returns (stream Answer);
+const schemaFile = "internal/peer/transport/wire/peers.proto"
+
+// schema returns the lines of schemaFile that a reader needs for some algorithms. A test compares them with the file.
+func schema(algorithms []*Algorithm) []string {
+	lines := []string{
+		"service Peers { rpc Link(stream Frame) returns (stream Answer); }",
+		"message Packet {",
+		"  uint64 time = 2; // the sender's Lamport clock",
+		"  string lock = 3;",
+	}
+	var fields, types []string
+	for _, x := range algorithms {
+		for _, field := range x.Primer.Fields {
+			fields = append(fields, "    "+field)
+		}
+		types = append(slices.DeleteFunc(types, func(t string) bool { return slices.Contains(x.Primer.Types, t) }), x.Primer.Types...)
+	}
+	if len(fields) > 0 {
+		lines = slices.Concat(lines, []string{"  oneof message {"}, fields, []string{"  }"})
+	}
+	return slices.Concat(lines, []string{"}"}, types)
 }
-message Packet {
-  uint64 time = 2; // the sender's Lamport clock
-  string lock = 3;
-  oneof message { RelayRequest relay_request = 14; RelayVote relay_vote = 16; ... }
-}`
-)
+
+// discussed refers to the sections that discuss lines of the logs.
+func (a *assignment) discussed() document.Text {
+	text := a.section("contention")
+	if a.hasSection("crash") {
+		text = say(text, " and ", to("crash", fmt.Sprint("section ", a.number("crash"))))
+	}
+	return text
+}
 
 // ofRun makes a sentence about a run.
 func (a *assignment) ofRun(r *run, text document.Text) document.Text {

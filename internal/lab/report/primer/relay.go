@@ -1,7 +1,11 @@
 package primer
 
+import "github.com/conchlock/conch/internal/trace"
+
 func relay() *Primer {
 	return &Primer{
+		Title:  "relay",
+		Stamps: true,
 		Idea: "There is one token, and only the peer that has it may enter. A peer that leaves sends the token straight " +
 			"to the oldest waiting request, as in the algorithm of Suzuki and Kasami. But a token can be lost in a crash, " +
 			"so here it is only lent: a majority of the voters grants it for a limited time, the lease. (Unless configured " +
@@ -9,19 +13,31 @@ func relay() *Primer {
 			"a new term with a new token.",
 		Rules: []Rule{
 			{"Request", "A peer that wants to enter stamps its request and sends REQUEST to all other peers. Every peer " +
-				"remembers the open requests. A peer that gives up sends CANCEL.", []string{"request", "cancel"}},
+				"remembers the open requests. A peer that gives up sends CANCEL.", Lines{
+				Events:   []trace.Kind{trace.Request, trace.Cancel},
+				Sends:    []string{"request", "cancel"},
+				Receives: []string{"request", "cancel"},
+			}},
 			{"Vote", "Each voter has one vote. If the vote is free, the voter lends it to the oldest request that it " +
-				"knows, for one lease: VOTE. The peer that collects a majority creates the token and enters.", []string{"vote"}},
+				"knows, for one lease: VOTE. The peer that collects a majority creates the token and enters.",
+				Lines{Events: []trace.Kind{trace.Enter}, Sends: []string{"vote"}, Receives: []string{"vote"}}},
 			{"Break ties", "If an older request arrives after a voter has voted, the voter asks for its vote back: INQUIRE. " +
-				"A peer that has not won returns it: YIELD. So a split vote cannot cause a deadlock.", []string{"inquire", "yield"}},
+				"A peer that has not won returns it: YIELD. So a split vote cannot cause a deadlock.",
+				Lines{Sends: []string{"inquire", "yield"}, Receives: []string{"inquire", "yield"}}},
 			{"Hand over", "A peer that leaves sends TOKEN to the oldest waiting request, with the rest of the lease. The " +
-				"receiver enters at once, without a new vote.", []string{"token"}},
+				"receiver enters at once, without a new vote.",
+				Lines{Events: []trace.Kind{trace.Enter, trace.Exit}, Sends: []string{"token"}, Receives: []string{"token"}}},
 			{"Renew", "The peer that has the token extends the lease in time: it sends RENEW to the voters, and needs " +
 				"RENEWED from a majority. If nobody has wanted the token for a while, the peer destroys it and frees the " +
-				"votes: RELEASE.", []string{"renew", "renewed", "release"}},
+				"votes: RELEASE.", Lines{
+				Events:   []trace.Kind{trace.Extend},
+				Sends:    []string{"renew", "renewed", "release"},
+				Receives: []string{"renew", "renewed", "release"},
+			}},
 			{"Expire", "When a lease runs out, its holder leaves and the votes are free again. No message is needed: " +
 				"each side uses its own clock. A voter that restarts after a crash does not vote for the length of one lease, " +
-				"since it may have forgotten a vote. With Serf, new voters wait that long, too.", nil},
+				"since it may have forgotten a vote. With Serf, new voters wait that long, too.",
+				Lines{Events: []trace.Kind{trace.Lost}}},
 		},
 		Functions: []string{"candidate.ask", "Voter.voteFor", "Voter.inquire", "owner.pass", "owner.renew", "lock.expire"},
 		Safe: "Suppose that two peers are inside at the same time. Each has a token with a valid lease. Within one term " +
@@ -50,5 +66,17 @@ func relay() *Primer {
 			"Further rules, which are left out here, let readers share a lock.",
 		Code:   "algo/relay",
 		Voting: &Voting{Vote: "vote", Yield: "yield", ByVoters: []string{"vote", "renewed", "newborn"}},
+		Fields: []string{
+			"RelayRequest relay_request = 14;",
+			"RelayVote relay_vote = 16;",
+			"RelayToken relay_token = 22;",
+			"...",
+		},
+		Types: []string{
+			"message RelayRequest { Stamp stamp = 1; int64 now_ns = 2; RelayShare share = 3; ... }",
+			"message RelayVote { Stamp term = 1; uint64 ballot = 2; uint64 offer = 3; ... }",
+			"message RelayToken { Stamp term = 1; uint64 number = 2; uint64 ceiling = 3; ... }",
+			"message Stamp { uint64 time = 1; string peer = 2; uint64 incarnation = 3; }",
+		},
 	}
 }
