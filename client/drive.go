@@ -117,8 +117,7 @@ func (c *Client) finish(number int) {
 func (c *Client) live(ctx context.Context, patient bool) (*session, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	usable := func() bool { return c.session != nil && !c.session.broken }
-	if rounds := c.rounds; !usable() {
+	if rounds := c.rounds; !c.connected() {
 		c.callers++
 		defer func() { c.callers-- }()
 		if !c.dialed {
@@ -127,19 +126,22 @@ func (c *Client) live(ctx context.Context, patient bool) (*session, error) {
 		c.wanted.announce()
 		c.step(failover.Event{Kind: failover.Want})
 		c.await(ctx, &c.changed, func() bool {
-			return usable() || c.rounds != rounds && c.failure != nil && !(patient && errors.Is(c.failure, ErrNoPeer))
+			return c.connected() || c.rounds != rounds && c.failure != nil && !(patient && errors.Is(c.failure, ErrNoPeer))
 		})
 	}
 	switch {
 	case c.ctx.Err() != nil:
 		return nil, conch.ErrClosed
-	case usable():
+	case c.connected():
 		return c.session, nil
 	case ctx.Err() != nil:
 		return nil, cause(ctx, c.failure)
 	}
 	return nil, c.failure
 }
+
+// connected reports whether the client has a session with a connection. The caller holds c.mu.
+func (c *Client) connected() bool { return c.session != nil && !c.session.broken }
 
 // change wakes the goroutines that wait for something under c.mu. Its zero value is ready for use.
 type change struct{ next chan struct{} }

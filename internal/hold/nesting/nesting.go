@@ -32,8 +32,11 @@ func (outer Shares) KeepOut(s algo.Share) bool {
 
 // Block reports whether the holds keep out a request, or a waiter that the request cannot overtake. The
 // request's place among the waiters counts from 1, and is 0 if it is not known.
-func (outer Shares) Block(own algo.Share, place int, waiters []view.Waiter) bool {
-	ahead := waiters[:min(max(0, place-1), len(waiters))]
+func (outer Shares) Block(own algo.Share, place int, l *view.Lock) bool {
+	ahead := l.Waiters[:min(max(0, place-1), len(l.Waiters))]
+	if place == 0 && l.More > 0 { // A view lists only the front of a long queue.
+		ahead = l.Waiters
+	}
 	return outer.KeepOut(own) || slices.ContainsFunc(ahead, func(w view.Waiter) bool { return outer.KeepOut(shareOf(w.Share)) })
 }
 

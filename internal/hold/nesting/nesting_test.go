@@ -33,7 +33,7 @@ func TestBlock(t *testing.T) {
 		for text := range strings.FieldsSeq(c.before) {
 			before = append(before, view.Waiter{Share: text})
 		}
-		if got := shares(c.outer).Block(shareOf(c.own), len(before)+1, before); got != c.want {
+		if got := shares(c.outer).Block(shareOf(c.own), len(before)+1, &view.Lock{Waiters: before}); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}
