@@ -154,7 +154,7 @@ func (p *local) call(locks []string, s Step) algo.Input {
 	in := algo.Input{Kind: algo.Release, Lock: locks[s.Lock]}
 	switch {
 	case s.Op == Request && len(locks) > 1 && p.waiting(locks, int(s.Lock)) > 0:
-		in.Kind, in.Share = algo.Join, s.Share
+		in.Kind, in.Share, in.Others = algo.Join, s.Share, uint32(s.joiners())
 	case s.Op == Request:
 		in.Kind, in.Share, in.Others = algo.Acquire, s.Share, others(in.Lock)
 	case s.Op == Cancel && p.after[s.Lock] > 0:
@@ -242,8 +242,10 @@ func (p *local) expect(in *algo.Input, locks []string, lock int) {
 	case algo.Acquire:
 		p.phase[lock], p.share[lock] = waiting, in.Share
 	case algo.Join:
-		p.after[lock] = p.waiting(locks, lock)
-		p.phase[lock], p.share[lock] = waiting, in.Share
+		for l := lock; l <= lock+int(in.Others); l++ {
+			p.after[l] = p.waiting(locks, l)
+			p.phase[l], p.share[l] = waiting, in.Share
+		}
 	case algo.Disband:
 		p.leave(lock)
 		p.disband(locks, lock)

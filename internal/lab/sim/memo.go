@@ -37,6 +37,7 @@ type cause struct {
 	name        string // the lock, or who sent it
 	memo        algo.Memo
 	share       algo.Share
+	others      uint32
 }
 
 // sum stands for a state. Two states with equal sums are taken to be one; with
@@ -51,7 +52,7 @@ func (h hasher) sum(b []byte) sum { return sum{maphash.Bytes(h[0], b), maphash.B
 
 // step is local.step, but leaves p as it is. K is the packet of a Receive.
 func (m *memo) step(p *local, in algo.Input, k *packet, sent algo.Time) *result {
-	c := cause{local: p.id, kind: in.Kind, knewMe: in.KnewMe, incarnation: in.Incarnation, sent: sent, now: in.Now, name: string(in.From), share: in.Share}
+	c := cause{local: p.id, kind: in.Kind, knewMe: in.KnewMe, incarnation: in.Incarnation, sent: sent, now: in.Now, name: string(in.From), share: in.Share, others: in.Others}
 	if k != nil {
 		c.packet = k.id
 	}

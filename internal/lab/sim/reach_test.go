@@ -43,6 +43,46 @@ func TestCallersJoin(t *testing.T) {
 	}
 }
 
+// Random runs let several callers join in one step, and a scenario can repeat that step.
+func TestCallersJoinTogether(t *testing.T) {
+	relay, _ := mustProcess(t, "relay")
+	together := false
+	create := func(s algo.Setup) algo.Process { return joinSpy{relay(s), &together} }
+	for seed := uint64(0); !together; seed++ {
+		if f := (sim.Random{New: create, Seed: seed, TTL: ttl, Shares: true}).Run(); f != nil || seed == 50 {
+			t.Fatalf("seed %d: failure %v", seed, f)
+		}
+	}
+
+	const start = "algorithm relay\nttl 10s\nlocks x x+ x++\npeers a b\nrequest b x\nrun\n"
+	s := sim.Scenario{Algorithms: roster.New}
+	told, err := s.Play(start + "request a x 1/3\nrequest a x+,x++ 1/3\nrun\nrelease b x\nrun")
+	if err != nil || !strings.Contains(told, "wants 1/3 of the section of x+,x++") || !strings.Contains(told, "enters x++") {
+		t.Errorf("error %v after:\n%s", err, told)
+	}
+	for _, line := range []string{"request a x+,x++ 1/3", "request a x 1/3\nrequest a x++,x+ 1/3", "request a x 1/3\ncancel a x,x+"} {
+		s := sim.Scenario{Algorithms: roster.New}
+		if _, err := s.Play(start + line); err == nil {
+			t.Errorf("%q is possible", line)
+		}
+	}
+}
+
+// joinSpy records whether a process gets a Join for several callers.
+type joinSpy struct {
+	algo.Process
+	together *bool
+}
+
+func (s joinSpy) Step(in algo.Input, out []algo.Output) []algo.Output {
+	if in.Kind == algo.Join && in.Others > 0 {
+		*s.together = true
+	}
+	return s.Process.Step(in, out)
+}
+
+func (s joinSpy) Clone() algo.Process { return joinSpy{s.Process.Clone(), s.together} }
+
 // The invariant sees a message for as long as it may arrive, even if its sender has died.
 func TestInvariantSeesMessages(t *testing.T) {
 	var seen []algo.InFlight

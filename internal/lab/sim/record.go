@@ -117,6 +117,10 @@ func (r *Record) see(e Event) {
 		} else if first := p.asksWith(r.net.locks, int(s.Lock), s.Share, p.after[s.Lock]); first >= 0 {
 			r.peers[i].joined[s.Lock] = r.peers[i].opened[first]
 		}
+		if s.joiners() > 0 { // The next caller has joined in the same step.
+			e.Step.Lock, e.Step.Other = s.Lock+1, s.Other-1
+			r.see(e)
+		}
 	case Cancel:
 		if e.Input.Kind != algo.Disband {
 			r.add(i, trace.Event{Kind: trace.Cancel, Lock: r.lock(int(s.Lock))})

@@ -34,7 +34,7 @@ func (n *Network) Tell(e Event) string {
 	of := n.ofLock(e.Input.Lock)
 	switch s.Op {
 	case Request:
-		fmt.Fprintf(&b, "%d %s wants%s the section%s\n", e.Input.Time, who, partOf(e.Input.Share), of)
+		fmt.Fprintf(&b, "%d %s wants%s the section%s\n", e.Input.Time, who, partOf(e.Input.Share), n.ofLock(n.callersOf(s)))
 	case Cancel:
 		fmt.Fprintf(&b, "%d %s gives up its request%s\n", e.Input.Time, who, strings.Replace(of, "of", "for", 1))
 	case Try:

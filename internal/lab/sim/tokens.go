@@ -39,9 +39,11 @@ func (n *Network) noteCall(i, place int, in *algo.Input) {
 	case algo.Acquire:
 		n.above[i][place] = n.tokens[place]
 	case algo.Join:
-		n.above[i][place] = n.tokens[place]
-		if first := p.asksWith(n.locks, place, in.Share, p.waiting(n.locks, place)); first >= 0 {
-			n.above[i][place] = n.above[i][first]
+		for k := range 1 + int(in.Others) {
+			n.above[i][place+k] = n.tokens[place]
+			if first := p.asksWith(n.locks, place, in.Share, p.waiting(n.locks, place)+uint8(k)); first >= 0 {
+				n.above[i][place+k] = n.above[i][first]
+			}
 		}
 	case algo.Disband: // In the runtime, a caller that has just come may take over the request.
 		n.above[i][p.opener(n.locks, place)] = n.tokens[place]
