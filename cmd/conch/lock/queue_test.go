@@ -87,7 +87,8 @@ func TestWaiterIsNotSentTheQueue(t *testing.T) {
 						<-time.After(time.Second)
 						reads.Store(0)
 						for range changes {
-							go func() { _, _ = m.Lock(ctx) }()
+							// Without a limit, these callers would watch for the hold around them, too.
+							go func() { _, _ = m.Lock(ctx, conch.WithWait(time.Hour)) }()
 							<-time.After(100 * time.Millisecond)
 						}
 						during <- reads.Load()
