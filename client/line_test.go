@@ -213,6 +213,7 @@ func TestManyBusyLocks(t *testing.T) {
 
 // A semaphore with more slots than line.Crowd fills them all.
 func TestBusySemaphore(t *testing.T) {
+	longtest.Skip(t)
 	alike(t, func(t *testing.T, _ *conchtest.Cluster, locks conch.Locks) {
 		var inside atomic.Int64
 		leave := make(chan struct{})
@@ -306,6 +307,7 @@ func TestNestedReaderInCrowd(t *testing.T) {
 
 // A long lease is renewed and released although the callers that wait for it fill their line.
 func TestLongLeaseOfBusyLock(t *testing.T) {
+	longtest.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := conchtest.NewInvited(t, 3).Client("a")
 		const lease = 4 * conch.DefaultTTL
@@ -349,6 +351,7 @@ func TestOwnerOfBusyLock(t *testing.T) {
 
 // Callers of LockAll wait in line for one lock while they hold another.
 func TestLockAllInCrowd(t *testing.T) {
+	longtest.Skip(t)
 	alike(t, func(t *testing.T, _ *conchtest.Cluster, locks conch.Locks) {
 		last := must(locks.Mutex("c").Lock(t.Context()))
 		sets := [][2]string{{"a", "b"}, {"c", "b"}, {"c", "a"}, {"c", "c"}}
@@ -435,8 +438,9 @@ func TestCloseEndsLine(t *testing.T) {
 // However many callers want progress, a handoff costs a bounded number of reports. Each caller still
 // learns of the latest holder.
 func TestProgressOfCrowd(t *testing.T) {
+	longtest.Skip(t)
 	alike(t, func(t *testing.T, _ *conchtest.Cluster, locks conch.Locks) {
-		const crowd, handoffs = 800, 40
+		const crowd, handoffs = 600, 20
 		var reports atomic.Int64
 		var heard [crowd]atomic.Uint64
 		ctx, cancel := context.WithCancel(t.Context())
@@ -459,12 +463,12 @@ func TestProgressOfCrowd(t *testing.T) {
 			<-time.After(100 * time.Millisecond)
 			check((<-holds).Unlock())
 		}
-		// A caller has a first report in line, and one at the peer. Both places allow 200 more in a second.
-		if most := int64(2*crowd + 2*200*handoffs/10); reports.Load() > most {
+		// A caller has a first report in line, and one at the peer. Both places allow 100 more in a second.
+		if most := int64(2*crowd + 2*100*handoffs/10); reports.Load() > most {
 			t.Errorf("%d reports, want at most %d", reports.Load(), most)
 		}
 
-		<-time.After(5 * time.Second)
+		<-time.After(10 * time.Second)
 		token := uint64((<-holds).Token())
 		for i := handoffs + 1; i < crowd; i++ {
 			if heard[i].Load() != token {

@@ -8,9 +8,9 @@ import (
 	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
-// reportGap is the time between two reports to the waiters of one lock. It lets ten waiters have 20
+// reportGap is the time between two reports to the waiters of one lock. It lets five waiters have 20
 // reports a second each.
-const reportGap = 5 * time.Millisecond
+const reportGap = 10 * time.Millisecond
 
 // Pacer makes the waiters of a lock take turns with their progress reports. Each handoff changes the view
 // of every waiter, so the cost of a busy lock would otherwise grow with the square of their number.
