@@ -4,8 +4,10 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/client/internal/line"
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/reservation"
@@ -30,10 +32,11 @@ func lineOf(lock string, o *locker.Request) line.Key {
 	}
 }
 
-func (c *Client) enterLine(key line.Key) *line.Caller {
+func (c *Client) enterLine(key line.Key, share algo.Share) *line.Caller {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.lines.Enter(key)
+	// Sharers enter together, and steps fail together when their reservation ends.
+	return c.lines.Enter(key, !share.Whole() || key.Step)
 }
 
 func (c *Client) leaveLine(key line.Key, caller *line.Caller) {
@@ -43,8 +46,8 @@ func (c *Client) leaveLine(key line.Key, caller *line.Caller) {
 }
 
 // awaitTurn waits until a caller in line may send its request.
-func (c *Client) awaitTurn(ctx context.Context, caller *line.Caller, lock string, tell locker.Progress) error {
-	defer tell.Report(func(ctx context.Context) { c.progressInLine(ctx, lock, tell) })()
+func (c *Client) awaitTurn(ctx context.Context, key line.Key, caller *line.Caller, tell locker.Progress) error {
+	defer tell.Report(func(ctx context.Context) { c.progressInLine(ctx, key.Lock, tell) })()
 	select {
 	case <-caller.Done:
 	case <-ctx.Done():
@@ -53,6 +56,15 @@ func (c *Client) awaitTurn(ctx context.Context, caller *line.Caller, lock string
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	err := c.errorInLine(ctx, caller)
+	if err != nil {
+		c.lines.Leave(key, caller) // The line must not wait for the end of the caller's last report.
+	}
+	return err
+}
+
+// errorInLine returns why a caller's wait in line has failed, or nil. The caller holds c.mu.
+func (c *Client) errorInLine(ctx context.Context, caller *line.Caller) error {
 	switch {
 	case c.ctx.Err() != nil:
 		return conch.ErrClosed
@@ -64,19 +76,22 @@ func (c *Client) awaitTurn(ctx context.Context, caller *line.Caller, lock string
 	return caller.Err
 }
 
+// ownerLead is the head start of an owner's request. A peer queues such requests in the background, so
+// one that follows at once could pass.
+const ownerLead = 5 * time.Millisecond
+
 // passTurn returns the context for the request of a caller that has its turn. With that context, the line
-// moves on as soon as the request is written.
+// moves on when the request is written.
 func (c *Client) passTurn(ctx context.Context, caller *line.Caller, claim reservation.Claim) context.Context {
-	// A peer queues the requests of owners in the background, so the next one could pass this one. That
-	// line moves on with the answer.
-	if claim.Purpose != reservation.Plain {
-		return ctx
-	}
-	return local.WhenSent(ctx, sync.OnceFunc(func() {
+	sent := sync.OnceFunc(func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.lines.Sent(caller)
-	}))
+	})
+	if claim.Purpose != reservation.Plain {
+		return local.WhenSent(ctx, func() { time.AfterFunc(ownerLead, sent) })
+	}
+	return local.WhenSent(ctx, sent)
 }
 
 // sharedWatch is one watch of a lock for all callers in line that want progress. The client's mutex

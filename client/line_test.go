@@ -23,6 +23,8 @@ import (
 // tooMany callers do not fit into a session.
 const tooMany = session.MaxRequests + 76
 
+const _ = uint(line.Places-session.MaxRequests) + uint(session.MaxRequests-line.Places) // They are equal.
+
 // alike runs a test with the embedded peer a, and with a client of that peer.
 func alike(t *testing.T, test func(*testing.T, *conchtest.Cluster, conch.Locks)) {
 	t.Helper()

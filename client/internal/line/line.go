@@ -4,6 +4,9 @@
 // for any other lock. The rule is: a request is sent if no other request for its lock waits at the peer,
 // or if the client has fewer than [Crowd] holds and requests. All other callers wait in a line for their lock.
 //
+// Readers that came to the peer one at a time would also enter one at a time, with a writer between any two.
+// So requests that a peer answers together may use half of the remaining room, in groups of limited size.
+//
 // # Invariants
 //
 //  1. The callers in a line get their turns in the order in which they came, and no new caller passes them.
@@ -18,8 +21,16 @@ import (
 	"slices"
 )
 
-// Crowd is half of the holds and requests that a peer of any release allows a session.
-const Crowd = 512
+const (
+	// Places is how many holds and requests a peer of any release allows a session.
+	Places = 1024
+	// Crowd is the number of holds and requests from which callers wait in line.
+	Crowd = Places / 2
+
+	// Up to maxGroup requests for a lock may wait at the peer together, until the client has groupCrowd.
+	maxGroup   = Places / 8
+	groupCrowd = Crowd + Places/4
+)
 
 // Key names a line. The zero Key is for requests that are always sent at once.
 type Key struct {
@@ -51,16 +62,18 @@ type Caller struct {
 	// Err is the argument of Dismiss.
 	Err error
 
+	inGroup bool
 	hasTurn bool
 	line    *line // nil once the caller is out of the line
 	place   *list.Element
 }
 
 // Enter returns nil if a request may be sent at once. Otherwise it puts the caller in line. Either way,
-// call Leave with the same key and the result.
-func (l *Lines) Enter(key Key) *Caller {
+// call Leave with the same key and the result. The argument inGroup says that a peer can answer many
+// requests like this one together.
+func (l *Lines) Enter(key Key, inGroup bool) *Caller {
 	q := l.byKey[key]
-	if q == nil && l.allows(key) {
+	if q == nil && l.allows(key, inGroup) {
 		l.count(key, 1)
 		return nil
 	}
@@ -68,7 +81,7 @@ func (l *Lines) Enter(key Key) *Caller {
 	if q == nil {
 		q = l.open(key)
 	}
-	c := &Caller{Done: make(chan struct{}), line: q}
+	c := &Caller{Done: make(chan struct{}), inGroup: inGroup, line: q}
 	c.place = q.callers.PushBack(c)
 	return c
 }
@@ -81,13 +94,17 @@ func (l *Lines) Sent(c *Caller) {
 	}
 }
 
-// Leave says that a request was granted or has failed, or that its caller has given up in line.
+// Leave says that a request was granted or has failed, or that its caller has given up in line. For a
+// Caller, a second call has no effect.
 func (l *Lines) Leave(key Key, c *Caller) {
 	if c == nil || c.hasTurn {
 		l.count(key, -1)
 	}
-	if c != nil && c.line != nil {
-		l.remove(c)
+	if c != nil {
+		c.hasTurn = false
+		if c.line != nil {
+			l.remove(c)
+		}
 	}
 
 	if q := l.byKey[key]; q != nil {
@@ -118,28 +135,33 @@ func (l *Lines) Dismiss(err error) {
 }
 
 // allows is the rule.
-func (l *Lines) allows(key Key) bool {
-	return key == Key{} || l.underWay[key] == 0 || !l.crowded()
+func (l *Lines) allows(key Key, inGroup bool) bool {
+	if key == (Key{}) || l.used() < Crowd {
+		return true
+	}
+	ofLock := l.underWay[key]
+	fitsGroup := inGroup && ofLock < maxGroup && l.used() < groupCrowd
+	return ofLock == 0 || fitsGroup
 }
 
-func (l *Lines) crowded() bool { return l.holds+l.requests >= Crowd }
+func (l *Lines) used() int { return l.holds + l.requests }
 
 // advance gives the first caller of a line its turn, if the rule allows that.
 func (l *Lines) advance(q *line) {
 	if q.callers.Len() == 0 {
 		return
 	}
-	if first := q.callers.Front().Value.(*Caller); !first.hasTurn && l.allows(q.key) {
+	if first := q.callers.Front().Value.(*Caller); !first.hasTurn && l.allows(q.key, first.inGroup) {
 		l.count(q.key, 1)
 		first.hasTurn = true
 		close(first.Done)
 	}
 }
 
-// fill gives the room below Crowd to the lines.
+// fill gives room that has become free to the lines.
 func (l *Lines) fill() {
 	for _, q := range l.byAge {
-		if l.crowded() {
+		if l.used() >= groupCrowd {
 			return
 		}
 		l.advance(q)

@@ -13,6 +13,7 @@ type request struct {
 	key    Key
 	caller *Caller
 	sent   bool
+	group  bool
 }
 
 func (r *request) mayGo() bool { return r.caller == nil || r.caller.hasTurn }
@@ -25,7 +26,7 @@ func TestInvariants(t *testing.T) {
 		random, locks := rand.New(rand.NewPCG(seed, 0)), 1+int(seed*seed)
 		var l Lines
 		var all []*request
-		holds, waited := Crowd-20, false
+		holds, waited := []int{Crowd, groupCrowd}[seed%2]-20, false
 		l.SetHolds(holds)
 
 		for step := 0; step < steps || len(all) > 0; step++ {
@@ -35,7 +36,8 @@ func TestInvariants(t *testing.T) {
 				if n < 20 {
 					key = Key{}
 				}
-				r := &request{key: key, caller: l.Enter(key)}
+				group := n%3 == 0
+				r := &request{key: key, caller: l.Enter(key, group), group: group}
 				r.sent, waited = r.caller == nil, waited || r.caller != nil
 				all = append(all, r)
 			case n < 550:
@@ -95,7 +97,8 @@ func check(t *testing.T, all []*request, holds int) {
 
 	unsent := make(map[Key]bool)
 	for _, r := range all {
-		allowed := r.key == Key{} || underWay[r.key] == 0 || total < Crowd
+		fitsGroup := r.group && underWay[r.key] < maxGroup && total < groupCrowd
+		allowed := r.key == Key{} || underWay[r.key] == 0 || total < Crowd || fitsGroup
 		switch {
 		case r.mayGo() && unsent[r.key]:
 			t.Fatalf("a caller of %v can pass an earlier one", r.key)
@@ -111,18 +114,33 @@ func TestRule(t *testing.T) {
 	busy, other := Key{Lock: "busy"}, Key{Lock: "other"}
 	l.SetHolds(12)
 	for i := range Crowd - 12 {
-		if l.Enter(busy) != nil {
+		if l.Enter(busy, false) != nil {
 			t.Fatalf("caller %d waits", i)
 		}
 	}
 
-	if l.Enter(busy) == nil {
+	if l.Enter(busy, false) == nil {
 		t.Error("a busy lock gets more than half of the session")
 	}
-	if l.Enter(other) != nil || l.Enter(Key{}) != nil || l.Enter(Key{}) != nil {
+	if l.Enter(other, false) != nil || l.Enter(Key{}, false) != nil || l.Enter(Key{}, false) != nil {
 		t.Error("another lock, or a request without a line, has to wait")
 	}
-	if l.Enter(other) == nil {
+	if l.Enter(other, false) == nil {
 		t.Error("a crowded client sends a second request for a lock")
+	}
+}
+
+// Beside a busy lock, readers still go in groups, and a quarter of the session stays free for other locks.
+func TestGroups(t *testing.T) {
+	var l Lines
+	sent := func(lock string) (n int) {
+		for l.Enter(Key{Lock: lock}, true) == nil {
+			n++
+		}
+		return n
+	}
+	got := []int{sent("busy"), sent("a"), sent("b"), sent("c")}
+	if want := []int{512, 128, 128, 1}; !slices.Equal(got, want) {
+		t.Errorf("the locks get %v requests, want %v", got, want)
 	}
 }
