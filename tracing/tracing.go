@@ -16,8 +16,9 @@
 //
 // Locks of a conch.Peer and of package client are traced in the same way and can link
 // to each other. A waiter learns its holder's span after it has waited for 50 ms, and then
-// of at most 20 changes a second, so short waits and holds have no link. At most the first
-// eight holders are recorded. A span that is not a valid traceparent is not linked.
+// of at most 20 changes a second, so short waits and holds have no link. In a crowd of waiters,
+// each learns of fewer (see [conch.WithProgress]). At most the first eight
+// holders are recorded. A span that is not a valid traceparent is not linked.
 //
 // # Attributes
 //
