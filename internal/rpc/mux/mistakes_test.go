@@ -11,6 +11,8 @@ import (
 var mistakes = []struct{ what, tests, in, old, new string }{
 	{"half an answer is thrown away", "GivenUpWithinAnswer", "reader.next", "			return frame{}, torn(err, lengthSize)\n", "			r.left = nil\n			return frame{}, torn(err, lengthSize)\n"},
 	{"nobody reads for the others", "ReadingIsHandedOn", "Client.readFor", "	if others {", "	if others && c.busy == nil {"},
+	{"a server closes before the client has read", "CloseLingers", "served.awaitHangUp", "if left <= 0 {", "if left <= time.Hour {"},
+	{"a slow client's answers are cut off", "CloseLingers", "Server.Close", "max(s.limits.Close, c.lingerLeft())", "s.limits.Close"},
 	{"the deadline of who gave up stays", "GivenUpWithinAnswer", "Client.readFor", "conn.SetReadDeadline(time.Time{})", "_ = conn"},
 }
 
