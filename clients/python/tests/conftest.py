@@ -14,7 +14,7 @@ from peers import ROOT, Cluster
 from proxy import Proxy
 
 import conch
-from conch import _habits
+from conch import _habits, _mux
 
 BINARY = os.environ.get("CONCH_BINARY")
 DEEP = os.environ.get("CONCH_TESTS") == "deep"
@@ -124,6 +124,21 @@ def background():
 @pytest.fixture(autouse=True)
 def no_earlier_warnings():
     _habits._warned.clear()
+
+
+def pytest_generate_tests(metafunc):
+    if mark := metafunc.definition.get_closest_marker("transports"):
+        metafunc.parametrize("transport", mark.args, indirect=True)
+
+
+@pytest.fixture(autouse=True)
+def transport(request, monkeypatch):
+    """Frames, unless the mark transports names others. For HTTP, peers refuse the upgrade."""
+    name = getattr(request, "param", "frames")
+    if name == "http":
+        monkeypatch.setattr(_mux, "PROTOCOL", "conch-json/0")
+        monkeypatch.setattr(_habits, "warn_of_http", lambda addr, log: None)
+    return name
 
 
 @pytest.fixture(autouse=True)

@@ -11,6 +11,8 @@ from peers import LONG
 import conch
 from conch import _address, _cluster
 
+pytestmark = pytest.mark.transports("frames", "http")
+
 
 @pytest.mark.parametrize(
     ("text", "addrs"),

@@ -16,6 +16,8 @@ from peers import LONG, ROOT, Cluster, until
 import conch
 from conch import _credential
 
+pytestmark = pytest.mark.transports("frames", "http")
+
 
 class Invited(Cluster):
     """Peers that have joined with a founding file, which names the first of them."""

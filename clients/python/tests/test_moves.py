@@ -2,12 +2,16 @@
 
 import signal
 import threading
+import time
 
 import pytest
 from peers import LONG, SOON, until
 from proxy import lose_answer, lose_call
 
 import conch
+from conch import _http
+
+pytestmark = pytest.mark.transports("frames", "http")
 
 
 def carrier(cluster, lock, at):
@@ -223,3 +227,20 @@ def test_a_hold_outlasts_an_outage_of_most_of_its_lease(new_cluster, new_proxy, 
         with proxy.outage():
             until(lambda: hold.left() < 2)
         until(lambda: hold.check() or hold.left() > 3, "the lease is renewed")
+
+
+@pytest.mark.transports("frames")
+def test_a_slow_client_gets_all_tickets_when_its_peer_stops(new_cluster, connect, monkeypatch):
+    def slow(connection, data):
+        time.sleep(0.03)
+        write(connection, data)
+
+    cluster, write = new_cluster("abc", "--ttl", "1h"), _http.Connection.write
+    client = connect(cluster.addr["a"], ttl=3599)  # So it asks for tickets only at the stop.
+    holds = [client.lock(f"part-{i}") for i in range(40)]
+    with monkeypatch.context() as slowed:
+        slowed.setattr(_http.Connection, "write", slow)
+        cluster.signal("a", signal.SIGTERM)
+        cluster.processes["a"].wait(LONG)
+        until(lambda: all(hold._tenure.ticket for hold in holds), "each hold has its ticket")
+    cluster.start("a")

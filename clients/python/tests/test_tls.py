@@ -14,6 +14,8 @@ from conftest import running
 import conch
 from conch._names import Names
 
+pytestmark = pytest.mark.transports("frames", "http")
+
 RULES = '[[rule]]\nwho = "program:billing"\nlocks = "invoice-*"\nmay = "take"\n'
 RULES += '[[rule]]\nwho = "anyone"\nlocks = "*"\nmay = "see"\n'
 
