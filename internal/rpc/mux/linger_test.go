@@ -2,6 +2,8 @@ package mux
 
 import (
 	"bufio"
+	"errors"
+	"io"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -81,4 +83,41 @@ func writeThenRead(t *testing.T, conn net.Conn) {
 	if f, err := in.next(); err != nil || f.kind != failure || f.id != 0 {
 		t.Errorf("the last frame: %+v, %v", f, err)
 	}
+}
+
+// halfDead is a connection whose server has gone: writes fail, but its last answers can still be read.
+type halfDead struct {
+	net.Conn
+	out net.Conn
+}
+
+func (h halfDead) Write(b []byte) (int, error) { return h.out.Write(b) }
+
+func TestFailedWriteKeepsUnreadAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in, answers := net.Pipe()
+		out, calls := net.Pipe()
+		go func() { _, _ = io.Copy(io.Discard, calls) }()
+		c := NewClient(halfDead{in, out}, bufio.NewReader(in))
+		defer c.Close()
+
+		results := make([]chan error, 3)
+		for i := range results {
+			results[i] = make(chan error, 1)
+			go func() {
+				_, err := c.Call(t.Context(), "ticket", nil)
+				results[i] <- err
+			}()
+			synctest.Wait()
+			_ = calls.Close() // Only the first call gets through.
+		}
+		_, _ = answers.Write(appendFrame(nil, answer, 1))
+		_ = answers.Close()
+
+		for i, want := range []error{nil, ErrBroken, ErrBroken} {
+			if err := <-results[i]; !errors.Is(err, want) {
+				t.Errorf("call %d: %v, want %v", i+1, err, want)
+			}
+		}
+	})
 }

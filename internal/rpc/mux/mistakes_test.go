@@ -13,6 +13,7 @@ var mistakes = []struct{ what, tests, in, old, new string }{
 	{"nobody reads for the others", "ReadingIsHandedOn", "Client.readFor", "	if others {", "	if others && c.busy == nil {"},
 	{"a server closes before the client has read", "CloseLingers", "served.awaitHangUp", "if left <= 0 {", "if left <= time.Hour {"},
 	{"a slow client's answers are cut off", "CloseLingers", "Server.Close", "max(s.limits.Close, c.lingerLeft())", "s.limits.Close"},
+	{"a failed write drops the unread answers", "FailedWriteKeeps", "Client.Call", "errors.Is(err, os.ErrDeadlineExceeded)", "err != nil"},
 	{"the deadline of who gave up stays", "GivenUpWithinAnswer", "Client.readFor", "conn.SetReadDeadline(time.Time{})", "_ = conn"},
 }
 
