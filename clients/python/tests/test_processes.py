@@ -1,9 +1,13 @@
 """Forks, signals and the end of the process."""
 
+import pickle
 import signal
 
 import pytest
 from peers import LONG, SOON, output, program
+from test_credentials import founded
+
+import conch
 
 
 @pytest.mark.parametrize("fork", ["os.fork", "ctypes.PyDLL(None).fork"])
@@ -136,3 +140,22 @@ def test_the_lock_of_a_program_that_is_alone_is_free_when_it_exits(cluster, othe
     code = "import conch, sys; conch.Conch(sys.argv[1], alone=True, eager=True).lock(sys.argv[2])"
     output(code, cluster.addr["a"], name)
     other.lock(name, SOON).release()
+
+
+@pytest.mark.parametrize("lazy", [True, False])
+def test_a_used_client_can_be_pickled(cluster, connect, name, lazy):
+    client = connect(cluster.addr["a"], lazy=lazy)
+    with client.lock(name), pickle.loads(pickle.dumps(client)) as copy:
+        with pytest.raises(conch.Taken):
+            copy.lock(name, 0)
+        assert copy.addr == client.addr and copy.session != client.session
+    client.lock(name, SOON).release()  # The copy has closed only itself.
+
+
+def test_a_used_client_with_a_credential_works_in_another_process(binary, connect):
+    with founded(binary, "a") as cluster:
+        client = connect(credential=cluster.invite("--client", "web"), lazy=True)
+        with client.lock("x", LONG) as hold:
+            code = "import pickle, sys; c = pickle.loads(bytes.fromhex(sys.argv[1]))\n"
+            code += "with c, c.lock('y') as hold: print(hold.token)"
+            assert int(output(code, pickle.dumps(client).hex())) > 0 and hold.left()

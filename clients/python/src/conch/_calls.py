@@ -8,7 +8,9 @@ from ._client import OPEN_TIME, Client
 from ._errors import ConchError, is_temporary
 from ._link import Message
 from ._session import Session
-from ._waiting import Interrupted
+from ._waiting import Interrupted, within
+
+_LOOK_TIME = 3 * OPEN_TIME  # It is enough for ask to try two peers.
 
 
 async def ask(client: Client, method: str, timeout: float, /, **fields: object) -> Message:
@@ -33,3 +35,14 @@ async def ask(client: Client, method: str, timeout: float, /, **fields: object) 
         if session.link is link:
             raise
     return await call(session)
+
+
+async def look(client: Client, lock: str) -> Message:
+    """Get the view of a lock. Views need HTTP, so a crowd takes turns at a few connections."""
+
+    async def in_turn() -> Message:
+        session = await client.session()
+        async with session.queue("Views/Get"):
+            return await ask(client, "Views/Get", OPEN_TIME, lock=lock)
+
+    return await within(_LOOK_TIME, in_turn())

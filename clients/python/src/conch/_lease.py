@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 
 from . import _clock
@@ -24,6 +25,41 @@ def end_after(asked: float, length: float) -> float:
     return asked + length - abs(length) * _SLACK
 
 
+class Lateness:
+    """Notices when the package's thread runs late, because that can explain the end of a lease."""
+
+    def __init__(self, term: float):
+        self._term = term
+        self._due = math.inf
+        self._worst, self._worst_at = 0.0, -math.inf
+
+    def plan_check(self, left: float) -> float:
+        """Return the seconds until the next check of a lease, and expect the thread back then."""
+        # Timers run slow while the clock is steered, and stand still while the machine sleeps.
+        pause = min(0.9 * left, 1)
+        self._due = _clock.now() + pause
+        return pause
+
+    def arrive(self) -> None:
+        """Take note that the thread runs again."""
+        now = _clock.now()
+        late, self._due = now - self._due, math.inf
+        if late > self._worst or now - self._worst_at > self._term:
+            self._worst, self._worst_at = late, now
+
+    def explain(self, deadline: float) -> str | None:
+        """Say how late the thread was in the last term of a lease, if that matters."""
+        late = _clock.now() - self._due  # Another thread may ask while this one is still waiting.
+        if self._worst_at > deadline - 2 * self._term:
+            late = max(late, self._worst)
+        if late < self._term / 20:
+            return None
+        return (
+            f"the thread that renews it ran {late:.1f}s late. Other threads of this program kept"
+            " the GIL, or the process was stopped or short of CPU time"
+        )
+
+
 class Lease:
     """A lease runs until it ends, a margin before its deadline or by `end`. Nothing revives it.
 
@@ -35,6 +71,7 @@ class Lease:
         self._margin = _MAX_MARGIN
         self._causes: list[str] = []  # Appending is atomic, and only the first one counts.
         self._pid = os.getpid()
+        self.lateness = Lateness(term)
         self.set_term(term)
 
     def set_term(self, term: float) -> None:
