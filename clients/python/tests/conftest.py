@@ -14,7 +14,7 @@ from peers import ROOT, Cluster
 from proxy import Proxy
 
 import conch
-from conch import _habits, _mux
+from conch import _habits, _link, _mux
 
 BINARY = os.environ.get("CONCH_BINARY")
 DEEP = os.environ.get("CONCH_TESTS") == "deep"
@@ -124,6 +124,7 @@ def background():
 @pytest.fixture(autouse=True)
 def no_earlier_warnings():
     _habits._warned.clear()
+    _link._next_probe.clear()
 
 
 def pytest_generate_tests(metafunc):

@@ -215,7 +215,7 @@ def start(count):
 CROWD = """
 import os, resource, sys, time
 resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
-client, count, served = conch.Conch(sys.argv[1], eager=True), int(sys.argv[2]), []
+client, count, served = conch.Conch(sys.argv[1]), int(sys.argv[2]), []
 def work():
     with client.lock("one"):
         served.append(open(os.devnull).close())

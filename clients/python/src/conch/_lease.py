@@ -17,7 +17,8 @@ EXPIRED = "its lease was not renewed in time"
 def end_of(lease: Message) -> float:
     """Return when a lease in an answer ends. It counts from a request, however late the answer."""
     length = _clock.parse_duration(lease["length"])
-    return end_after(int(lease.get("askedNs", 0)) / 1e9, length)
+    asked = int(lease.get("askedNs", 0)) / 1e9
+    return end_after(min(asked, _clock.now()), length)  # No request was sent in the future.
 
 
 def end_after(asked: float, length: float) -> float:

@@ -58,6 +58,8 @@ def _encode_varint(number: int) -> bytes:
 def _varint(byte: int, data: Iterator[int]) -> int:
     number, shift = byte & 0x7F, 7
     while byte & 0x80:
+        if shift > 63:
+            raise ValueError("a number has more than 64 bits")
         byte = _take(data, 1)[0]
         number, shift = number | (byte & 0x7F) << shift, shift + 7
     return number
