@@ -11,16 +11,19 @@ import (
 	"github.com/conchlock/conch/internal/trace"
 )
 
-// A waiting reader costs its peer a few steps, however many others wait, and whether it enters or gives up.
+// A waiting reader costs the peers a few steps, however many others wait, and whether it enters or gives up.
 func TestReadersCostFewSteps(t *testing.T) {
 	const readers = 1200 // More than can hold at once.
-	for name, giveUp := range map[string]bool{"enter": false, "give up": true} {
+	for name, x := range map[string]struct {
+		peers  int
+		giveUp bool
+	}{"enter": {1, false}, "enter at two peers": {2, false}, "give up": {1, true}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				events := new(counter)
-				nodes := counted(t, "relay", events, "a", "b")
+				nodes := counted(t, "relay", events, "a", "b", "c")
 				defer closeAll(t, nodes)
-				writer, err := nodes[1].Acquire(t.Context(), "x", locker.Request{})
+				writer, err := nodes[2].Acquire(t.Context(), "x", locker.Request{})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -31,7 +34,7 @@ func TestReadersCostFewSteps(t *testing.T) {
 					var ctx context.Context
 					ctx, cancels[i] = context.WithCancel(t.Context())
 					all.Go(func() {
-						if h, err := nodes[0].Acquire(ctx, "x", locker.Request{Share: reader}); err == nil {
+						if h, err := nodes[i%x.peers].Acquire(ctx, "x", locker.Request{Share: reader}); err == nil {
 							wait(time.Duration(1+i) * time.Microsecond)
 							_ = h.Release() // The count of exits shows a loss.
 						}
@@ -39,7 +42,7 @@ func TestReadersCostFewSteps(t *testing.T) {
 					synctest.Wait()
 				}
 				wantExits := 1 + readers
-				if giveUp {
+				if x.giveUp {
 					wantExits = 1
 					for _, cancel := range cancels {
 						cancel()
@@ -60,8 +63,9 @@ func TestReadersCostFewSteps(t *testing.T) {
 				}
 				entries := events.of(trace.Enter)
 				steps := entries[len(entries)-1].Clock - entries[0].Clock
-				t.Logf("%d steps for %d readers", steps, readers)
-				if steps > 5*readers {
+				messages := len(events.of(trace.Receive))
+				t.Logf("%d steps and %d messages for %d readers", steps, messages, readers)
+				if steps > 6*readers || messages > 6*readers {
 					t.Error("that is too many")
 				}
 			})
