@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/client/internal/line"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/view"
 )
 
@@ -120,6 +121,7 @@ func TestBlockedProgressInLine(t *testing.T) {
 // The limit of a session counts the holds that have yet to move there. Otherwise each failover could add
 // holds, until the next session had no room for them.
 func TestLimitCountsHoldsThatMove(t *testing.T) {
+	longtest.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		const held, wanted = line.Places - 24, 300
 		cluster := conchtest.New(t, 3)

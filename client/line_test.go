@@ -319,8 +319,10 @@ func TestLongLeaseOfBusyLock(t *testing.T) {
 		wait := callers(tooMany, func(i int) error { return busy.Do(t.Context(), entered.of(i)) })
 
 		<-time.After(lease + time.Second)
+		if err := context.Cause(first.Context()); err != nil {
+			t.Fatal(err)
+		}
 		othersWork(t, c)
-		check(context.Cause(first.Context()))
 		check(first.Unlock())
 		check(wait())
 		entered.want(t, tooMany)
