@@ -14,7 +14,7 @@ sys.path.insert(0, str(Path(__file__).parent.parent / "src"))
 from peers import output  # noqa: E402
 from test_credentials import founded  # noqa: E402
 
-ROUNDS = 3
+ROUNDS = 5
 PROGRAM = """
 import asyncio, conch, sys, time
 addr, credential, tasks, locks, count = *sys.argv[1:3], *map(int, sys.argv[3:]), 1000

@@ -20,6 +20,7 @@ from conch import _lines, _loop
 def small_crowd(monkeypatch):
     """Each lock has only one request at the peer."""
     monkeypatch.setattr(_lines, "CROWD", 1)
+    monkeypatch.setattr(_lines, "GROUP_CROWD", 1)
 
 
 def in_line(client):
@@ -92,6 +93,17 @@ def test_readers_and_writers_share_a_line(small_crowd, one, other, name, backgro
         readers = [background(one.lock, name, shared=True) for _ in range(3)]
         until(lambda: in_line(one) == 3)
     writer.result(SOON)
+    for hold in [reader.result(SOON) for reader in readers]:
+        hold.release()
+
+
+def test_readers_go_to_the_peer_in_groups(cluster, one, other, name, background, monkeypatch):
+    monkeypatch.setattr(_lines, "CROWD", 1)
+    monkeypatch.setattr(_lines, "_MAX_GROUP", 4)
+    with other.lock(name):
+        readers = [background(one.lock, name, shared=True) for _ in range(6)]
+        cluster.await_waiters(name, 4)
+        until(lambda: in_line(one) == 2)
     for hold in [reader.result(SOON) for reader in readers]:
         hold.release()
 
@@ -185,7 +197,7 @@ START = {
 import conch, threading
 threading.stack_size(1 << 18)
 def start(count):
-    threads = [threading.Thread(target=work) for _ in range(count)]
+    threads = [threading.Thread(target=work, daemon=True) for _ in range(count)]
     for thread in threads: thread.start()
     return lambda: [thread.join() for thread in threads]
 """,

@@ -232,7 +232,7 @@ def test_a_hold_outlasts_an_outage_of_most_of_its_lease(new_cluster, new_proxy, 
 @pytest.mark.transports("frames")
 def test_a_slow_client_gets_all_tickets_when_its_peer_stops(new_cluster, connect, monkeypatch):
     def slow(connection, data):
-        time.sleep(0.03)
+        time.sleep(0.03 * data.count(b"/conch.v1."))  # for each call
         write(connection, data)
 
     cluster, write = new_cluster("abc", "--ttl", "1h"), _http.Connection.write

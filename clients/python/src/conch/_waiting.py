@@ -51,15 +51,27 @@ class Changes:
             task.cancel()
 
     async def _wait(
-        self, condition: Condition, timeout: float | None, *others: asyncio.Future[Any]
+        self, condition: Condition, timeout: float | None, work: asyncio.Future[Any] | None = None
     ) -> None:
-        met = asyncio.get_running_loop().create_future()
+        loop = asyncio.get_running_loop()
+        met, timer = loop.create_future(), None
+
+        def wake(*_: object) -> None:
+            if not met.done():
+                met.set_result(None)
+
         self._waiting[met] = condition
-        timeout = None if timeout == math.inf else timeout
+        if work:
+            work.add_done_callback(wake)
+        if timeout is not None and timeout != math.inf:
+            # The detour lets an answer that has already arrived reach its call first.
+            timer = loop.call_later(timeout, loop.call_soon, wake)
         try:
-            await asyncio.wait([met, *others], timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+            await met
         finally:
             del self._waiting[met]
+            if timer:
+                timer.cancel()
 
 
 async def within(timeout: float | None, work: Coroutine[Any, Any, T]) -> T:
