@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 
@@ -41,17 +40,22 @@ type door struct {
 	refused                          atomic.Pointer[string] // what was last logged, to log it once
 }
 
-// secure returns the options of a server that serves only peers with a certificate. There are none
-// if source is nil.
-func secure(source *certs.Source, logger *slog.Logger) []grpc.ServerOption {
-	if source == nil {
-		return nil
+// secure returns the options that decide whom the server serves: the members with pinned keys, the
+// peers with a certificate, or anybody.
+func (t *Transport) secure(logger *slog.Logger) []grpc.ServerOption {
+	plain := insecure.NewCredentials()
+	switch {
+	case t.pins != nil:
+		return []grpc.ServerOption{grpc.Creds(arrivals{pinnedDoor{plain, t}})}
+	case t.certs == nil:
+		return []grpc.ServerOption{grpc.Creds(arrivals{plain})}
 	}
+
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
-	d := &door{TransportCredentials: insecure.NewCredentials(), certs: source, logger: logger}
-	return []grpc.ServerOption{grpc.Creds(d), grpc.InTapHandle(d.admit)}
+	d := &door{TransportCredentials: plain, certs: t.certs, logger: logger}
+	return []grpc.ServerOption{grpc.Creds(arrivals{d}), grpc.InTapHandle(d.admit)}
 }
 
 // ServerHandshake implements credentials.TransportCredentials. gRPC has set a deadline, and waits
@@ -109,12 +113,7 @@ func (d *door) log(conn net.Conn, why string) {
 }
 
 // caller is what is known of who calls.
-func caller(ctx context.Context) credentials.AuthInfo {
-	if p, ok := peer.FromContext(ctx); ok {
-		return p.AuthInfo
-	}
-	return nil
-}
+func caller(ctx context.Context) credentials.AuthInfo { return arrivalOf(ctx).AuthInfo }
 
 // proven returns an error if the caller of a stream has proven to be somebody else than it
 // says. Without TLS nothing is proven.

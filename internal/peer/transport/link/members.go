@@ -158,6 +158,9 @@ type Route struct {
 	Refused bool
 	// Stalled means that the latest attempt has got a connection, but no answer.
 	Stalled bool
+	// Lag is by how much packets are late on a link that is up, in the worse direction. It is 0 unless
+	// they have been too late for leases for two TTLs.
+	Lag time.Duration
 }
 
 // Route returns the way to a peer. It waits for calls of the Handler about that peer.
@@ -168,7 +171,7 @@ func (t *Transport) Route(name algo.PeerName) Route {
 		defer p.mu.Unlock()
 		r.Stalled = p.stalled && !p.up
 		if r.Refused = p.refused && !p.up; p.up {
-			r.Addr = p.reached
+			r.Addr, r.Lag = p.reached, p.lag.longest()
 		}
 	}
 	return r

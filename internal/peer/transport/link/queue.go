@@ -1,6 +1,10 @@
 package link
 
-import "github.com/conchlock/conch/internal/peer/node"
+import (
+	"time"
+
+	"github.com/conchlock/conch/internal/peer/node"
+)
 
 // queue holds the packets of a link until they are acknowledged, in order:
 // first those that were taken to be sent on the present stream, then those
@@ -22,20 +26,29 @@ type queue struct {
 type slot struct {
 	packet node.Packet
 	size   int
+	queued time.Duration // when it was pushed, counted from Transport.began
 }
 
 func (q *queue) len() int { return len(q.slots) - q.head }
 
-// push appends p, unless that would exceed the limits.
-func (q *queue) push(p node.Packet, size int, limits Limits) bool {
-	if q.len() >= limits.Packets || q.bytes+size > limits.Bytes {
+// age returns how long the oldest packet has been in the queue, or 0 if there is none.
+func (q *queue) age(now time.Duration) time.Duration {
+	if q.len() == 0 {
+		return 0
+	}
+	return now - q.slots[q.head].queued
+}
+
+// push appends a packet, unless that would exceed the limits.
+func (q *queue) push(s slot, limits Limits) bool {
+	if q.len() >= limits.Packets || q.bytes+s.size > limits.Bytes {
 		return false
 	}
 	if len(q.slots) == cap(q.slots) && q.head > len(q.slots)/2 {
 		q.compact()
 	}
-	q.slots = append(q.slots, slot{p, size})
-	q.bytes += size
+	q.slots = append(q.slots, s)
+	q.bytes += s.size
 	return true
 }
 

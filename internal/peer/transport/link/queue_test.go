@@ -80,7 +80,7 @@ func TestQueueAgainstSlowTwin(t *testing.T) {
 			default:
 				number += 1 + r.Uint64N(3)
 				size := r.IntN(100)
-				got, want = fast.push(node.Packet{Number: number}, size, limits), slow.push(number, size, limits)
+				got, want = fast.push(slot{packet: node.Packet{Number: number}, size: size}, limits), slow.push(number, size, limits)
 			case 3:
 				if a, b := numbers(fast.take(nil)), slow.take(); !slices.Equal(a, b) {
 					t.Fatalf("seed %d, step %d: took %v, want %v", seed, step, a, b)
@@ -132,7 +132,7 @@ func TestQueueReusesSpace(t *testing.T) {
 	var q queue
 	limits := Limits{Packets: 1 << 16, Bytes: 1 << 30}
 	for n := uint64(1); n < 100_000; n++ {
-		q.push(node.Packet{Number: n}, 1, limits)
+		q.push(slot{packet: node.Packet{Number: n}, size: 1}, limits)
 		q.take(nil)
 		if n > 100 {
 			q.ack(n - 100)
@@ -149,7 +149,7 @@ func TestQueueTakesFrames(t *testing.T) {
 	limits := Limits{Packets: 1 << 16, Bytes: 1 << 30}
 	const size = 100 << 10
 	for n := uint64(1); n <= 100; n++ {
-		q.push(node.Packet{Number: n}, size, limits)
+		q.push(slot{packet: node.Packet{Number: n}, size: size}, limits)
 	}
 	total := 0
 	for {
