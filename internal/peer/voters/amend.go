@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/access/rights"
@@ -76,6 +77,18 @@ func (c *Cluster) settle(ctx context.Context) (s *Survey, err error) {
 		err = refuse("it has waited %s for %s", limit, s.unsettled(Step{}))
 	}
 	return s, cmp.Or(err, refused)
+}
+
+// OutwaitTime returns after how long a version has outwaited the leases of the one before, at the latest.
+func (s *Survey) OutwaitTime() time.Duration {
+	const slack = 5 * time.Second
+	return time.Duration(max(s.TTL, s.Before))*9/8 + slack
+}
+
+// Copies reports whether the next version only waits for the voters to copy their records. The version
+// in force must be older than OutwaitTime.
+func (s *Survey) Copies() bool {
+	return s.changeable() == nil && s.stores(s.Configuration) && s.unsettled(Step{}) != ""
 }
 
 // needsPins returns an error unless the cluster pins keys.
