@@ -39,29 +39,50 @@ func (r reply) admissionTime() time.Duration {
 	return 5 * min(max(r.TTL, 0), time.Duration(membership.MaxTTL))
 }
 
+// patience is how long a context from WithPatience lasts.
+type patience struct {
+	began   time.Time
+	timeout time.Duration // as the caller has given it
+	total   atomic.Int64  // from began to the end; it only grows
+}
+
 type patienceKey struct{}
 
 // WithPatience is context.WithTimeout for joining a cluster whose TTL is not known yet. If a member
-// answers, and its cluster may need more time to admit a machine, the context lasts that long.
+// answers, and its cluster may need more time to admit a machine, the context lasts that long. It
+// does not end while the members say that they are copying their records.
 func WithPatience(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
-	needed := new(atomic.Int64)
-	ctx, cancel := context.WithCancelCause(context.WithValue(parent, patienceKey{}, needed))
+	p := &patience{began: time.Now(), timeout: timeout}
+	p.extend(timeout)
+	ctx, cancel := context.WithCancelCause(context.WithValue(parent, patienceKey{}, p))
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		backoff.Sleep(ctx, timeout)
-		total := max(timeout, time.Duration(needed.Load()))
-		backoff.Sleep(ctx, total-timeout)
-		cancel(fmt.Errorf("gave up after %s", total))
+		for p.left() > 0 && ctx.Err() == nil {
+			backoff.Sleep(ctx, p.left())
+		}
+		cancel(fmt.Errorf("gave up after %s", time.Duration(p.total.Load())))
 	}()
 	return ctx, func() { cancel(nil); <-done }
+}
+
+func (p *patience) left() time.Duration { return time.Duration(p.total.Load()) - time.Since(p.began) }
+
+// extend is called by one goroutine at a time.
+func (p *patience) extend(total time.Duration) { p.total.Store(max(p.total.Load(), int64(total))) }
+
+// renewPatience gives a context from WithPatience all its time again.
+func renewPatience(ctx context.Context, g greeting) {
+	if p, ok := ctx.Value(patienceKey{}).(*patience); ok {
+		p.extend(time.Since(p.began).Round(time.Second) + max(p.timeout, g.admissionTime()))
+	}
 }
 
 // allowFor prepares for a request to the member that has sent the greeting. It extends a context from
 // WithPatience, and explains a long wait unless stop is called first.
 func (j *joiner) allowFor(ctx context.Context, g greeting) (stop func() bool) {
-	if needed, ok := ctx.Value(patienceKey{}).(*atomic.Int64); ok {
-		needed.Store(int64(g.admissionTime()))
+	if p, ok := ctx.Value(patienceKey{}).(*patience); ok {
+		p.extend(g.admissionTime())
 	}
 	return time.AfterFunc(slowAdmission, func() {
 		if g.TTL > slowAdmission {

@@ -1,6 +1,8 @@
 package join_test
 
 import (
+	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -37,6 +39,39 @@ func TestJoinWithLongTTL(t *testing.T) {
 		began := time.Now()
 		if err := enter("e"); err == nil || time.Since(began) != time.Minute {
 			t.Errorf("without an answer, the result after %s is %v", time.Since(began), err)
+		}
+	})
+}
+
+// The copy after the invitation takes longer than a machine waits for a silent cluster.
+func TestJoinWaitsForACopy(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.three()
+		for i := range 500 {
+			h := must(w.peers["a"].Mutex(fmt.Sprint("note/", i)).Lock(t.Context()))
+			if err := errors.Join(h.SetNote(t.Context(), make([]byte, conch.MaxNote)), h.Unlock()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for name := range w.peers {
+			w.Limit(name, 250_000)
+		}
+		cfg := conch.Config{Name: "d", Invitation: w.invite("a", conch.Invite{})}
+		began := time.Now()
+
+		if _, err := w.tryFor(3*time.Second, cfg); err == nil || !strings.Contains(err.Error(), "a member has answered") {
+			t.Errorf("with a short limit, the result is %v", err)
+		}
+
+		ctx, cancel := join.WithPatience(t.Context(), time.Minute)
+		defer cancel()
+		cfg.Logger = slog.New(slog.NewTextHandler(&w.log, nil))
+		w.peers["d"] = must(w.Join(ctx, cfg))
+		if took := time.Since(began); took < 2*time.Minute {
+			t.Errorf("the copy has taken only %s, which is too short for this test", took)
+		}
+		if n := strings.Count(w.log.String(), "must first copy their records"); n != 1 {
+			t.Errorf("the log names the copy %d times", n)
 		}
 	})
 }
