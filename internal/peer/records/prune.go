@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -92,12 +91,12 @@ func (c *Cluster) PruneFor(ctx context.Context, p Pruning, by audit.Author, may 
 		entry.OlderThan = age.Exact(p.OlderThan)
 	}
 	c.record(p.String(), by, entry)
-	for few := range slices.Chunk(locks, maxPartLocks) {
+	for few := range parts(locks) {
 		errs := make([]error, len(few))
 		var all sync.WaitGroup
-		for i, lock := range few {
-			if errs[i] = may.Takes(lock); errs[i] == nil { // The right may have been withdrawn since.
-				all.Go(func() { errs[i] = c.prune(ctx, lock, p, by) })
+		for i, s := range few {
+			if errs[i] = may.Takes(s.Lock); errs[i] == nil { // The right may have been withdrawn since.
+				all.Go(func() { errs[i] = c.prune(ctx, s.Lock, p, by) })
 			}
 		}
 		all.Wait()
@@ -109,7 +108,7 @@ func (c *Cluster) PruneFor(ctx context.Context, p Pruning, by audit.Author, may 
 			case errors.Is(failed, fault.ErrNotAcquired) && ctx.Err() == nil:
 				r.Busy++
 			case err == nil:
-				err = fmt.Errorf("lock %q: %w", few[i], failed)
+				err = fmt.Errorf("lock %q: %w", few[i].Lock, failed)
 			}
 		}
 		if err != nil {
@@ -120,7 +119,7 @@ func (c *Cluster) PruneFor(ctx context.Context, p Pruning, by audit.Author, may 
 }
 
 // selected lists the locks that have something to remove. It fails if one could be missing.
-func (c *Cluster) selected(ctx context.Context, p Pruning, may Permit) (locks []string, _ error) {
+func (c *Cluster) selected(ctx context.Context, p Pruning, may Permit) (locks []Saved, _ error) {
 	ahead := c.Node.ClockAhead()
 	s := c.scan(algo.Query{Prefix: p.Prefix})
 	for s.empties = p.Released; !s.done; {
@@ -145,7 +144,7 @@ func (c *Cluster) selected(ctx context.Context, p Pruning, may Permit) (locks []
 			if err := may.Takes(kept.Lock); err != nil {
 				return nil, err
 			}
-			locks = append(locks, kept.Lock)
+			locks = append(locks, Saved{kept.Lock, kept.Text})
 		}
 	}
 	return locks, nil

@@ -1,0 +1,69 @@
+package records
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/conchlock/conch/algo"
+)
+
+// A page must arrive within pageTime, but each page costs new connections. So pages are as large as
+// possible, and shrink only after one has been too slow.
+
+const (
+	// minRoom is that of the smallest pages, in bytes. At 1 Mbit/s, one takes half a second.
+	minRoom = algo.MaxPage / 16
+	// smallRoomTime is how long pages stay small. A long list has many scans, and each would otherwise
+	// begin with a timeout.
+	smallRoomTime = time.Minute
+)
+
+// errShrunk ends a try of a page, so that a smaller page is asked for.
+var errShrunk = errors.New("the page is too large for the network")
+
+// pageRoom is the room of the pages that the scans of a peer ask for. Its methods are safe for concurrent use.
+type pageRoom struct {
+	mu    sync.Mutex
+	small int
+	until time.Time
+}
+
+// get returns the room in bytes.
+func (r *pageRoom) get() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Now().Before(r.until) {
+		return r.small
+	}
+	return algo.MaxPage
+}
+
+func (r *pageRoom) set(small int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.small, r.until = small, time.Now().Add(smallRoomTime)
+}
+
+// shrink makes the pages smaller if that may help a voter whose answer was too slow, and reports whether
+// it has done so. A voter whose link has broken meanwhile is not slow, but gone.
+func (s *scan) shrink(answers ...answer) bool {
+	if s.query.Exact || s.query.Room <= minRoom {
+		return false
+	}
+	isSlow := func(a answer) bool {
+		if !errors.Is(a.err, errSlow) {
+			return false
+		}
+		_, down := s.downVoters()[a.voter]
+		return !down
+	}
+	if !slices.ContainsFunc(answers, isSlow) {
+		return false
+	}
+
+	s.query.Room /= 4
+	s.room.set(s.query.Room)
+	return true
+}
