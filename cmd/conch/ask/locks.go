@@ -9,7 +9,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -93,7 +92,7 @@ func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 			return nil
 		})
 	}
-	v, jobs, err := lookWithJobs(ctx, c, o.lock, o.lock != "")
+	v, jobs, err := lookWithJob(ctx, c, o.lock)
 	if err != nil {
 		return exit.NoAnswer(c, err)
 	}
@@ -108,18 +107,6 @@ func (o *viewOptions) runView(cmd *cobra.Command, c *client.Client) error {
 		return nil
 	}
 	return exit.SuggestWholeName(cmd, c, o.lock, nil)
-}
-
-// lookWithJobs returns the view of a lock, or of all, and their jobs if those are wanted. It asks for
-// both at once, because each may wait for a peer that has frozen.
-func lookWithJobs(ctx context.Context, c *client.Client, lock string, wanted bool) (v view.View, jobs *view.Jobs, err error) {
-	var listing sync.WaitGroup
-	if wanted {
-		listing.Go(func() { jobs = jobsBeside(ctx, c, lock) })
-	}
-	v, err = exit.Within(ctx, func(ctx context.Context) (view.View, error) { return c.Look(ctx, lock) })
-	listing.Wait()
-	return v, jobs, err
 }
 
 // countdownPace is how often a watch brings the time left of a reservation up to date.
@@ -182,7 +169,7 @@ func (o *viewOptions) complete(ctx context.Context, c *client.Client, v *view.Vi
 	if o.lock == "" {
 		return sight{View: v}
 	}
-	return sight{v, jobsBeside(ctx, c, o.lock)}
+	return sight{v, jobBeside(ctx, c, o.lock)}
 }
 
 func (o *viewOptions) print(out io.Writer, seen sight, crontabs runners.Crontabs) {
