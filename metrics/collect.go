@@ -47,6 +47,7 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector. It asks the peer for its Status once. A voter also
 // asks the other voters about jobs and reservations, at most every 10 s and for about 7 s at most.
+// A longer list of jobs goes on in the background, for later scrapes.
 func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	for _, c := range m.counted() {
 		c.Collect(to)
