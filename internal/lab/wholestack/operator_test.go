@@ -56,6 +56,7 @@ const (
 	stalls
 	overloads
 	fullDisks
+	chokes
 )
 
 // newOperator draws how often each kind of fault occurs. Each run leaves out some kinds, because one
@@ -67,6 +68,9 @@ func newOperator(r *run) *operator {
 	}
 	if r.gentle { // Such a run has few faults, and an isolated peer is the hardest one to leave.
 		o.kinds = append(o.kinds, slices.Repeat([]faultKind{isolations}, len(o.kinds)/2)...)
+	}
+	if r.uplink > 0 && !r.gentle {
+		o.kinds = append(o.kinds, chokes, chokes, chokes)
 	}
 	return o
 }
@@ -170,6 +174,8 @@ func (o *operator) fault() string {
 		o.wires.stall(peer)
 	case kind == overloads && !o.down[peer]:
 		o.overload(peer)
+	case kind == chokes:
+		o.choke(peer)
 	case kind == forcedEnds:
 		o.endHold(peer)
 	case kind == fullDisks:
