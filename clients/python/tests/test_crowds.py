@@ -226,6 +226,7 @@ def start(count):
 }
 CROWD = """
 import os, resource, sys, time
+signal.alarm(600)  # Thousands of threads take their turns slowly.
 resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
 client, count, served = conch.Conch(sys.argv[1]), int(sys.argv[2]), []
 def work():

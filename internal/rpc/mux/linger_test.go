@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,8 +41,14 @@ func TestCloseLingers(t *testing.T) {
 				<-time.After(tt.closeAfter)
 
 				began := time.Now()
-				reading := time.AfterFunc(tt.readAfter, func() { writeThenRead(t, near) })
-				defer reading.Stop()
+				var reading sync.WaitGroup
+				defer reading.Wait()
+				if tt.readAfter != never {
+					reading.Go(func() {
+						<-time.After(tt.readAfter)
+						writeThenRead(t, near)
+					})
+				}
 				s.Close()
 				if took := time.Since(began); took != tt.want {
 					t.Errorf("Close takes %v, want %v", took, tt.want)
