@@ -245,6 +245,7 @@ func TestHealthNamesALinkThatLags(t *testing.T) {
 		before, err := s.Peer("b").Voters(s.t.Context())
 		s.must(err)
 
+		changes := s.Peer("a").PeersChanged()
 		s.world.Limit("a", megabit/10)
 		ctx, stop := context.WithCancel(s.t.Context())
 		var writers sync.WaitGroup
@@ -259,6 +260,11 @@ func TestHealthNamesALinkThatLags(t *testing.T) {
 		}
 		<-time.After(30 * time.Second)
 
+		select {
+		case <-changes:
+		default:
+			s.t.Error("a watch of the peers has not been told")
+		}
 		if h := s.Peer("a").Health(); h.Ready || h.Majority || !strings.Contains(h.Reason, "the link to b lags by") {
 			s.t.Errorf("the slow peer is %s", h)
 		}
@@ -266,7 +272,7 @@ func TestHealthNamesALinkThatLags(t *testing.T) {
 			return s.Client("a,b,c").Mutex("elsewhere").Do(ctx, func(context.Context, conch.Token) error { return nil })
 		}))
 		warnings := slowLinks(s.Peer("b"))
-		if h := s.Peer("b").Health(); !h.Ready || h.Survives != 0 || len(warnings) != 1 || !strings.Contains(warnings[0], "voter a") {
+		if h := s.Peer("b").Health(); !h.Ready || h.Survives != 0 || len(warnings) != 2 || !strings.Contains(warnings[0], "voter a") {
 			s.t.Errorf("another voter is %s, and warns: %v", h, warnings)
 		}
 

@@ -1,6 +1,7 @@
 package gate_test
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -35,14 +36,20 @@ func (c cluster) leases(peer string, n int, length time.Duration) (lost func() i
 	}
 }
 
+func taken(i int) string { return fmt.Sprint("taken ", i) }
+
+// reserve detaches the first n locks that taken names.
+func (c cluster) reserve(n int) {
+	for i := range n {
+		c.want(c.Peer("b").Mutex(taken(i)).Reservation("build").Acquire(c.soon(), time.Hour), nil)
+	}
+}
+
 // standby makes n callers at a peer wait for detached locks.
 func (c cluster) standby(peer string, n int) {
+	c.reserve(n)
 	for i := range n {
-		name := fmt.Sprint("taken ", i)
-		c.want(c.Peer("b").Mutex(name).Reservation("build").Acquire(c.soon(), time.Hour), nil)
-	}
-	for i := range n {
-		go func() { _, _ = c.Peer(peer).Mutex(fmt.Sprint("taken ", i)).Lock(c.t.Context()) }()
+		go func() { _, _ = c.Peer(peer).Mutex(taken(i)).Lock(c.t.Context()) }()
 	}
 	pass(time.Second)
 }
@@ -140,5 +147,45 @@ func TestWaiterAmongManyEntersAtOnce(t *testing.T) {
 		rival := c.rival(c.at("a"))
 		c.releases(r, true)
 		c.enters(rival, ttl/20)
+	})
+}
+
+// The owner's first question to the voters fails, and it must not wait for the budget to ask again.
+func TestRepeatedAcquireAmongManyWaiters(t *testing.T) {
+	longtest.Skip(t)
+	run(t, func(c cluster) {
+		const waiters = 400
+		r := c.at("a").Reservation("build")
+		c.want(r.Acquire(c.soon(), time.Hour), nil)
+		c.reserve(waiters)
+		for i := range waiters {
+			go func() { _ = c.Peer("a").Mutex(taken(i)).Reservation("standby").Acquire(c.t.Context(), time.Hour) }()
+		}
+		c.rival(c.at("b"))
+
+		c.Cut("a")
+		healed := time.AfterFunc(ttl/10, func() { c.Heal() })
+		defer healed.Stop()
+		c.want(r.Acquire(c.within(ttl), time.Hour), nil)
+	})
+}
+
+func TestPauseEndsWhenTheOtherWaitersLeave(t *testing.T) {
+	longtest.Skip(t)
+	run(t, func(c cluster) {
+		const waiters = 1000
+		r := c.at("b").Reservation("build")
+		c.want(r.Acquire(c.soon(), time.Hour), nil)
+		c.reserve(waiters)
+		waiting, leave := context.WithCancel(c.t.Context())
+		for i := range waiters {
+			go func() { _, _ = c.Peer("d").Mutex(taken(i)).Lock(waiting) }()
+		}
+		pass(time.Second)
+		rival := c.rival(c.at("d"))
+
+		leave()
+		c.releases(r, true)
+		c.enters(rival, 3*time.Second/2)
 	})
 }

@@ -91,6 +91,15 @@ func (s *Survey) Copies() bool {
 	return s.changeable() == nil && s.stores(s.Configuration) && s.unsettled(Step{}) != ""
 }
 
+// DescribeCopy says why a machine has to wait while Copies is true. The copy may need a voter that is missing.
+func (s *Survey) DescribeCopy() string {
+	text := "the voters must first copy their records to each other, which can take minutes on a slow network"
+	if missing := s.missing(s.Configuration); len(missing) > 0 {
+		text += fmt.Sprintf("; the copy may also be waiting because %s", s.describe(missing))
+	}
+	return text
+}
+
 // needsPins returns an error unless the cluster pins keys.
 func (s *Survey) needsPins() error {
 	if s.PinsKeys() {

@@ -106,3 +106,22 @@ func TestOutageLeavesNoLag(t *testing.T) {
 		})
 	}
 }
+
+// Other traffic fills a router's queue, and the link carries only beats.
+func TestIdleLinkLags(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, a, b := slowPair(t)
+		for delay := ttl / 50; delay <= ttl/2; delay += ttl / 50 {
+			n.SetDelay(delay, delay)
+			<-time.After(time.Second)
+		}
+		<-time.After(3 * ttl)
+		if atA, atB := lagAt(a, "b"), lagAt(b, "a"); min(atA, atB) <= ttl*3/4 || max(atA, atB) > ttl*5/4 {
+			t.Errorf("with a round trip of %s, a reports a lag of %s, and b one of %s", ttl, atA, atB)
+		}
+
+		n.SetDelay(0, 0)
+		<-time.After(2 * ttl)
+		expectNoLag(t, a, b, ttl)
+	})
+}
