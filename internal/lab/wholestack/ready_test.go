@@ -23,7 +23,7 @@ func (o *operator) awaitReady() {
 	if err != nil {
 		o.failf("a minute after the last repair, %v", err)
 	}
-	o.wait(longestTTL)
+	o.wait(longestTTL + o.copyTime())
 }
 
 // probe checks that every peer that says it is ready grants a lock. If mayStop is set, it then asks
