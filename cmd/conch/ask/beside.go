@@ -10,6 +10,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/cmdjob"
 	"github.com/conchlock/conch/view"
 )
 
@@ -36,7 +37,7 @@ func listBeside(ctx context.Context, list func(context.Context) (view.Jobs, erro
 
 // jobBeside returns a list with the job of one lock, if there is one.
 func jobBeside(ctx context.Context, c *client.Client, lock string) *view.Jobs {
-	list := listBeside(ctx, func(ctx context.Context) (view.Jobs, error) { return exit.JobsFrom(ctx, c, lock) })
+	list := listBeside(ctx, func(ctx context.Context) (view.Jobs, error) { return cmdjob.JobsFrom(ctx, c, lock) })
 	list.Jobs = slices.DeleteFunc(list.Jobs, func(j view.Job) bool { return j.Name != lock })
 	return list
 }
