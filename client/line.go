@@ -2,7 +2,7 @@ package client
 
 import (
 	"context"
-	"strings"
+	"errors"
 	"sync"
 	"time"
 
@@ -25,10 +25,10 @@ func lineOf(lock string, o *locker.Request) line.Key {
 		return line.Key{}
 	case o.SkipsLine, claim.Purpose == reservation.ToVisit: // The callers in line may be waiting for this one.
 		return line.Key{}
-	case strings.HasPrefix(claim.Owner, reservation.LeasePrefix): // Each long lease has a new owner.
-		return line.Key{Lock: lock}
+	case claim.Purpose == reservation.ToStep:
+		return line.Key{Lock: lock, Owner: claim.Owner, Step: true}
 	default:
-		return line.Key{Lock: lock, Owner: claim.Owner, Step: claim.Purpose == reservation.ToStep}
+		return line.Key{Lock: lock}
 	}
 }
 
@@ -68,6 +68,8 @@ func (c *Client) errorInLine(ctx context.Context, caller *line.Caller) error {
 	switch {
 	case c.ctx.Err() != nil:
 		return conch.ErrClosed
+	case errors.Is(context.Cause(ctx), errIsOwner):
+		return errIsOwner
 	case ctx.Err() != nil && !c.connected():
 		return cause(ctx, c.failure)
 	case ctx.Err() != nil:
