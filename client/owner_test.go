@@ -70,7 +70,9 @@ func TestOwnerGetsLockWhileInLine(t *testing.T) {
 
 		must(first.Release(ctx))
 		check(atPeer())
-		check(inLine())
+		if err := inLine(); err != nil {
+			t.Error(err)
+		}
 	})
 }
 
