@@ -138,6 +138,47 @@ def test_a_reservation_passes_the_line(small_crowd, local, connect, name, backgr
         waiter.result(SOON)
 
 
+def test_a_crowd_of_owners_leaves_room(small_crowd, local, name):
+    async def main():
+        async with conch.AsyncConch(local.addr["a"]) as client:
+            owner = client.reservation(name, OWNER)
+            await owner.acquire(LENGTH)
+            rivals = [client.reservation(name, f"rival-{i}") for i in range(1100)]
+            tasks = [asyncio.create_task(rival.acquire(LENGTH)) for rival in rivals]
+            await asyncio.sleep(0)
+            await (await client.lock(f"{name}-free", SOON)).release()
+            assert in_line(client) == 1099
+
+            await owner.acquire(LENGTH, wait=LONG)
+            assert in_line(client) == 1099 and not any(task.done() for task in tasks)
+            for task in tasks:
+                task.cancel()
+            await asyncio.wait(tasks)
+            until(lambda: is_empty(client))
+
+    asyncio.run(main())
+
+
+def test_an_owner_in_line_gets_the_lock(small_crowd, local, connect, name, background):
+    client = connect(local.addr["a"])
+    owner, rival = client.reservation(name, OWNER), client.reservation(name, "rival")
+    with connect(local.addr["a"]).lock(name):
+        at_peer = background(owner.acquire, LENGTH)
+        local.await_waiters(name, 1)
+        ahead = background(rival.acquire, LENGTH)
+        until(lambda: in_line(client) == 1)
+        behind = background(owner.acquire, LENGTH)
+        until(lambda: in_line(client) == 2)
+    at_peer.result(SOON)
+    behind.result(SOON)
+
+    with connect(local.addr["a"]).lock(name, SOON, owner=OWNER):  # A visit would wait for the step.
+        background(owner.acquire, LENGTH).result(SOON)
+    assert not ahead.done()
+    owner.release()
+    ahead.result(SOON)
+
+
 def test_a_nested_request_passes_the_line(small_crowd, one, name, background):
     with one.lock(name):
         waiters = [background(lambda: one.lock(name).release()) for _ in range(3)]
