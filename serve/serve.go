@@ -65,6 +65,9 @@ type Peer struct {
 // Join starts a peer as [conch.Join] does, and serves where c says. Warnings about the socket and the
 // ports go to the peer's Logger.
 //
+// A new cluster depends on its first machine for about 20 seconds. The example of
+// [conch.Peer.WatchPeers] waits until that is over.
+//
 // If a field of either configuration is invalid, or a port cannot be opened, the error wraps a
 // *[conch.ConfigError] that names the field.
 func Join(ctx context.Context, peer conch.Config, c Config) (*Peer, error) {

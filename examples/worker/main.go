@@ -1,5 +1,5 @@
 // Command worker imports rows, on one machine at a time. If that machine fails, the next
-// one continues at the row that was noted last. The page docs/go.md explains the code.
+// one continues at the row that was noted last. The page docs/go.md has the rules for holds.
 //
 //	worker                                           # asks the peer on this machine
 //	worker --name a --peers-file peers.txt --dir a   # is a peer itself
