@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/conchlock/conch/internal/jobs/crontab"
+	"github.com/conchlock/conch/internal/cron/crontab"
 )
 
 // refusedFlags returns the flags in a text that neither a conch comment nor conch cron takes.

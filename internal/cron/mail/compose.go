@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/conchlock/conch/internal/jobs/crontab"
+	"github.com/conchlock/conch/internal/cron/crontab"
 )
 
 const (

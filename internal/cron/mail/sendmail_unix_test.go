@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/conchlock/conch/internal/jobs/crontab"
+	"github.com/conchlock/conch/internal/cron/crontab"
 )
 
 // standIn returns a script in place of sendmail. Its tests are not parallel, because a child that

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/jobs/crontab"
+	"github.com/conchlock/conch/internal/cron/crontab"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/text/cronname"
 	"github.com/conchlock/conch/view"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/conchlock/conch/internal/jobs/crontab"
+	"github.com/conchlock/conch/internal/cron/crontab"
 	"github.com/conchlock/conch/internal/text/age"
 	"github.com/conchlock/conch/internal/text/cronname"
 	"github.com/conchlock/conch/view"

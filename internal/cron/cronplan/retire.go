@@ -3,7 +3,7 @@ package cronplan
 import (
 	"time"
 
-	"github.com/conchlock/conch/internal/jobs/crontab"
+	"github.com/conchlock/conch/internal/cron/crontab"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/text/shellpath"
 	"github.com/conchlock/conch/view"

@@ -19,7 +19,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/conchlock/conch/internal/jobs/crontab"
+	"github.com/conchlock/conch/internal/cron/crontab"
 	"github.com/conchlock/conch/internal/text/cronname"
 )
 

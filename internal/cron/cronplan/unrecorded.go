@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/conchlock/conch/internal/jobs/crontab"
+	"github.com/conchlock/conch/internal/cron/crontab"
 	"github.com/conchlock/conch/internal/jobs/period"
 )
 
