@@ -9,7 +9,7 @@ import (
 )
 
 // The picture in docs/fence/README.md is drawn from the traces beside it, which
-// go test ./internal/lab/pause -rewrite makes anew. That run was sound.
+// go test ./internal/systest/pause -rewrite makes anew. That run was sound.
 func TestChaptersFence(t *testing.T) {
 	t.Parallel()
 	const fence = "../../docs/fence"

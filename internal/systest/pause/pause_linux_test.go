@@ -179,7 +179,7 @@ func compare(t *testing.T, second *act, got string) {
 	if !*rewrite {
 		plain := func(s string) string { return number.ReplaceAllString(s, "$1 N") }
 		if plain(string(text[in[2]:in[3]])) != plain(got) {
-			t.Errorf("%s shows another story; go test ./internal/lab/pause -rewrite writes it anew", page)
+			t.Errorf("%s shows another story; go test ./internal/systest/pause -rewrite writes it anew", page)
 		}
 		return
 	}

@@ -52,12 +52,12 @@
 // The seed decides the cluster, the programs and the faults. It does not decide the order in which
 // goroutines run, so repeating a failure may take several runs of its seed:
 //
-//	CONCH_TESTS=deep go test ./internal/lab/wholestack -run 'TestWholeStack/seed=17$' -count 20
+//	CONCH_TESTS=deep go test ./internal/systest/wholestack -run 'TestWholeStack/seed=17$' -count 20
 //
 // A failed run prints everything that its programs and its operator did. Add its seed to those that
 // the test always plays. This plays the seeds from 1000 to 1999:
 //
-//	CONCH_TESTS=deep go test ./internal/lab/wholestack -run 'TestWholeStack/seed=1...$' -timeout 0
+//	CONCH_TESTS=deep go test ./internal/systest/wholestack -run 'TestWholeStack/seed=1...$' -timeout 0
 //
 // Each test counts the events in the peers' traces, its faults and its verdicts. Above the quick
 // level, it fails if its seeds have never reached one of the mechanisms in coverage_test.go.

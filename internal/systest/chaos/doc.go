@@ -8,11 +8,11 @@
 // is linearizable. All peers also come for a job in each period, which must never run twice, or not
 // at all, in silence.
 //
-//	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos -v              three minutes, with a report
-//	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos -v -timeout 0  half an hour
-//	CONCH_TESTS=all go test ./internal/lab/chaos -run Chaos/gossip -seed 7  one of list, gossip, tls and invited
-//	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos/jobs -v        jobs under full disks and long partitions
-//	CONCH_TESTS=deep go test ./internal/lab/chaos -run Chaos/voters -v -timeout 0  while the voters and the TTL change
+//	CONCH_TESTS=all go test ./internal/systest/chaos -run Chaos -v              three minutes, with a report
+//	CONCH_TESTS=deep go test ./internal/systest/chaos -run Chaos -v -timeout 0  half an hour
+//	CONCH_TESTS=all go test ./internal/systest/chaos -run Chaos/gossip -seed 7  one of list, gossip, tls and invited
+//	CONCH_TESTS=deep go test ./internal/systest/chaos -run Chaos/jobs -v        jobs under full disks and long partitions
+//	CONCH_TESTS=deep go test ./internal/systest/chaos -run Chaos/voters -v -timeout 0  while the voters and the TTL change
 //
 // The run "invited" makes its cluster as conch init and conch join do, and leaves the voters to it.
 //
