@@ -176,7 +176,7 @@ func appendices(d *draft, runs []*run, o *Options) error {
 	for _, r := range runs {
 		peers += len(r.peers) + 1 // and the shared file
 	}
-	upkeep := slices.ContainsFunc(runs, func(r *run) bool { return r.verdict.Totals.Upkeep > 0 })
+	upkeep := slices.ContainsFunc(runs, (*run).hasUpkeep)
 	for _, r := range runs {
 		if err := r.appendix(d, max(1, lines/max(1, peers)), upkeep); err != nil {
 			return err

@@ -53,7 +53,9 @@ func schema(algorithms []*Algorithm) []string {
 	var fields, types []string
 	for _, x := range algorithms {
 		for _, field := range x.Primer.Fields {
-			fields = append(fields, "    "+field)
+			if line := "    " + field; !slices.Contains(fields, line) { // Variants have the same messages.
+				fields = append(fields, line)
+			}
 		}
 		types = append(slices.DeleteFunc(types, func(t string) bool { return slices.Contains(x.Primer.Types, t) }), x.Primer.Types...)
 	}
