@@ -155,6 +155,39 @@ func TestLimitCountsHoldsThatMove(t *testing.T) {
 	})
 }
 
+// A request that was granted takes only one place, although its call may still wait for a ticket or for
+// the end of a report.
+func TestLimitCountsGrantOnce(t *testing.T) {
+	inNetwork(t, "failover", func(t *testing.T, n *network) {
+		const granted = 10
+		lock := func(i int) string { return fmt.Sprint("busy", i) }
+		rivals := make([]*conch.Hold, granted)
+		for i := range rivals {
+			rivals[i] = must(n.Peer("b").Mutex(lock(i)).Lock(t.Context()))
+		}
+		c := n.client("a,b", client.Config{})
+		for i := range line.Places - granted - 1 {
+			must(c.Mutex(fmt.Sprint("left behind", i)).Lock(t.Context()))
+		}
+		n.Crash("a")
+
+		unblock := make(chan struct{})
+		stuck := conch.WithProgress(func(int, view.Lock) { <-unblock })
+		wait := callers(granted, func(i int) error { return c.Mutex(lock(i)).Do(t.Context(), nothing, stuck) })
+		<-time.After(time.Second)
+		for _, hold := range rivals {
+			check(hold.Unlock())
+		}
+		<-time.After(time.Second / 10)
+
+		if err := c.Mutex("free").Do(t.Context(), nothing); err != nil {
+			t.Error(err)
+		}
+		close(unblock)
+		check(wait())
+	})
+}
+
 // When a peer refuses the client for good, its callers in line all fail after one search.
 func TestRefusalEndsLine(t *testing.T) {
 	inNetwork(t, "another cluster", func(t *testing.T, n *network) {
