@@ -179,6 +179,26 @@ def test_an_owner_in_line_gets_the_lock(small_crowd, local, connect, name, backg
     ahead.result(SOON)
 
 
+def test_owner_checks_outlast_one_that_is_cancelled_at_its_turn(monkeypatch):
+    monkeypatch.setattr(_lines, "_MAX_OWNER_CHECKS", 1)
+    lines = _lines.Lines([])
+
+    async def check():
+        async with lines.owner_check():
+            pass
+
+    async def main():
+        async with lines.owner_check():
+            cancelled = asyncio.create_task(check())
+            await asyncio.sleep(0)
+        cancelled.cancel()
+        later = asyncio.create_task(check())
+        await asyncio.wait([cancelled])
+        assert later.done()
+
+    asyncio.run(main())
+
+
 def test_a_nested_request_passes_the_line(small_crowd, one, name, background):
     with one.lock(name):
         waiters = [background(lambda: one.lock(name).release()) for _ in range(3)]
