@@ -188,7 +188,7 @@ func (c *console) show(ctx context.Context, verb, name string) {
 	case "peers":
 		show.Peers(&text, &s, v.At)
 	case "why":
-		show.Why(&text, &v, name)
+		show.WhyInConsole(&text, &v, name)
 	}
 	e := show.Event{Kind: verb, Lock: name, Peers: new(show.RollOf(&s, v.At)), View: &v}
 	c.out.Tell(e, "%s", strings.TrimSuffix(text.String(), "\n"))

@@ -106,3 +106,20 @@ func TestVersionsOfRunners(t *testing.T) {
 		}
 	}
 }
+
+func TestConsoleAdvisesNoForce(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	holder := &view.Holder{Peer: "a", Token: 1, Since: now, Deadline: now.Add(time.Second)}
+	v := &view.View{At: now, Locks: []view.Lock{{Name: "report", Holder: holder, Waiters: []view.Waiter{{Peer: "c", Since: now}}}}}
+
+	var command, advice, console strings.Builder
+	Why(&command, v, "report")
+	NextStep(&advice, v.Locks[0], nil, now)
+	WhyInConsole(&console, v, "report")
+
+	before, after, advised := strings.Cut(command.String(), advice.String())
+	if !advised || !strings.Contains(advice.String(), "--force") || console.String() != before+after {
+		t.Errorf("the command says\n%sand the console\n%s", &command, &console)
+	}
+}

@@ -149,3 +149,12 @@ func TestMoveToAddressInUse(t *testing.T) {
 		t.Errorf("a move to the address in use: %v, %v", steps, err)
 	}
 }
+
+// A machine that has just joined is a spare without links, and has not been away.
+func TestSpareWithoutLinksSaysThatItConnects(t *testing.T) {
+	s := surveyOf("pinned a? b-")
+	got := strings.Join(s.Health().Warnings, "\n")
+	if !strings.Contains(got, "a is trying to connect to b. ") || !strings.Contains(got, "conch join") || strings.Contains(got, "was away") {
+		t.Errorf("the warnings are:\n%s", got)
+	}
+}

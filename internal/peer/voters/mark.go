@@ -14,7 +14,7 @@ import (
 
 // This file sets the mark, algo.Policy.Marked, which shuts out releases that know no reservations.
 
-const markStep = "reservations are allowed, and releases without them are shut out"
+const markStep = "long leases and detached locks are allowed, so peers older than Conch 0.6 can no longer join"
 
 // AllowReservations returns nil once this peer has adopted the mark, and proposes the mark if it is
 // missing. The call outwaits other changes and outages.

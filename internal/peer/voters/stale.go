@@ -109,15 +109,17 @@ func (s *Survey) adviseAlone() string {
 	if s.stalled() {
 		return fmt.Sprintf("%s reaches no other member. %s", s.Self, stallAdvice)
 	}
-	rejoin := fmt.Sprintf("if the cluster has replaced these voters while %s was away, get an invitation from a present member, "+
-		"stop this peer, and run conch join here", s.Self)
-	if !s.votes() {
-		return rejoin
+
+	const rejoin = "get an invitation from a present member, stop this peer, and run conch join here"
+	if !s.votes() { // Every new member is in this state for a moment.
+		return fmt.Sprintf("%s is trying to connect to %s. If that keeps failing because the cluster has other voters by now, %s",
+			s.Self, algo.JoinNames(s.Voters()), rejoin)
 	}
+
 	keep := fmt.Sprintf("%s reaches no other voter, and may have the last copy of the records: keep its state directory, and bring the others back. "+
 		"If they are lost for good, see conch voters recover --help", s.Self)
 	if s.WasConnected {
 		return keep
 	}
-	return keep + ". But " + rejoin
+	return fmt.Sprintf("%s. But if the cluster has replaced these voters while %s was away, %s", keep, s.Self, rejoin)
 }

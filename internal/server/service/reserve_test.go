@@ -222,7 +222,7 @@ func TestAuditOfReservations(t *testing.T) {
 			t.Fatalf("%v: %s", err, log)
 		}
 		for _, words := range [][]string{
-			{"reservations are allowed", "the pipeline", "program:ci"},
+			{"long leases and detached locks are allowed", "the pipeline", "program:ci"},
 			{`"event":"end reservation closed"`, "ann", "program:ops", "it hangs"},
 			{`"event":"end reservation removed"`, "ann", "program:ops", "the runner is gone"},
 		} {
