@@ -71,3 +71,18 @@ func TestJobsWaitOnlyForVotersThatAreNeeded(t *testing.T) {
 		}
 	})
 }
+
+// Smaller pages cannot help voters that do not even send a short list, so they get no second try.
+func TestShortListWaitsOnceForHungVoters(t *testing.T) {
+	invited(t, quick(), "bc", func(f *fleet) {
+		cluster := env.Open(f.peers["a"]).Records
+		remote := cluster.Remote
+		cluster.Remote = func(name algo.PeerName) records.Store { return slowStore{remote(name), time.Hour} }
+
+		began := time.Now()
+		list := must(f.peers["a"].Jobs(f.t.Context(), ""))
+		if took := time.Since(began); !list.Stale || len(list.Silent) != 2 || took > 4*time.Second {
+			f.t.Errorf("the list takes %s: %+v", took, list)
+		}
+	})
+}

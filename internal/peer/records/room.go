@@ -46,11 +46,22 @@ func (r *pageRoom) set(small int) {
 	r.small, r.until = small, time.Now().Add(smallRoomTime)
 }
 
-// shrink makes the pages smaller if that may help a voter whose answer was too slow, and reports whether
-// it has done so. A voter whose link has broken meanwhile is not slow, but gone.
-func (s *scan) shrink(answers ...answer) bool {
+// mayBeLong judges by this peer's own page whether the other voters' pages, without their texts, may be
+// too long for a slow link. If they are not, a voter that sends none in time hangs.
+func mayBeLong(own algo.Page) bool {
+	const entrySize = 16 // the memo's number, and the framing
+	size := 0
+	for _, m := range own.List {
+		size += len(m.Lock) + entrySize
+	}
+	return own.Blank || size > minRoom
+}
+
+// shrink makes the pages smaller if that may help a voter whose answer was too slow, and then returns
+// errShrunk. A voter whose link has broken meanwhile is not slow, but gone.
+func (s *scan) shrink(answers ...answer) error {
 	if s.query.Exact || s.query.Room <= minRoom {
-		return false
+		return nil
 	}
 	isSlow := func(a answer) bool {
 		if !errors.Is(a.err, errSlow) {
@@ -60,10 +71,10 @@ func (s *scan) shrink(answers ...answer) bool {
 		return !down
 	}
 	if !slices.ContainsFunc(answers, isSlow) {
-		return false
+		return nil
 	}
 
 	s.query.Room /= 4
 	s.room.set(s.query.Room)
-	return true
+	return errShrunk
 }
