@@ -13,7 +13,7 @@ from peers import LONG, SOON, program, until
 from proxy import lose_call
 
 import conch
-from conch import _lines, _loop
+from conch import _lines, _loop, _waiting
 
 
 @pytest.fixture
@@ -179,24 +179,37 @@ def test_an_owner_in_line_gets_the_lock(small_crowd, local, connect, name, backg
     ahead.result(SOON)
 
 
-def test_owner_checks_outlast_one_that_is_cancelled_at_its_turn(monkeypatch):
-    monkeypatch.setattr(_lines, "_MAX_OWNER_CHECKS", 1)
-    lines = _lines.Lines([])
-
-    async def check():
-        async with lines.owner_check():
+def test_a_limit_on_calls_outlasts_one_that_is_cancelled_at_its_turn():
+    async def call(limit):
+        async with limit:
             pass
 
     async def main():
-        async with lines.owner_check():
-            cancelled = asyncio.create_task(check())
+        limit = _waiting.Semaphore(1)
+        async with limit:
+            cancelled = asyncio.create_task(call(limit))
             await asyncio.sleep(0)
         cancelled.cancel()
-        later = asyncio.create_task(check())
-        await asyncio.wait([cancelled])
-        assert later.done()
+        await asyncio.wait_for(call(limit), SOON)
 
     asyncio.run(main())
+
+
+def test_a_limit_on_calls_keeps_their_order():
+    order = []
+
+    async def call_twice(limit, name):
+        for _ in range(2):
+            async with limit:
+                order.append(name)
+                await asyncio.sleep(0)
+
+    async def main():
+        limit = _waiting.Semaphore(1)
+        await asyncio.gather(*(call_twice(limit, name) for name in "abc"))
+
+    asyncio.run(main())
+    assert order == list("abcabc")
 
 
 def test_a_nested_request_passes_the_line(small_crowd, one, name, background):

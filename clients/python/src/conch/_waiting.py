@@ -1,4 +1,4 @@
-"""Ways for a task to wait: for a condition, or for work."""
+"""Ways for a task to wait: for a condition, for work, or for its turn."""
 
 from __future__ import annotations
 
@@ -72,6 +72,24 @@ class Changes:
             del self._waiting[met]
             if timer:
                 timer.cancel()
+
+
+class Semaphore:
+    """Lets a number of tasks in at a time, in the order of their arrival.
+
+    In Python 3.9, asyncio.Semaphore blocks for good if its last waiter is cancelled at its turn.
+    """
+
+    def __init__(self, size: int) -> None:
+        self._inside: asyncio.Queue[None] = asyncio.Queue(size)
+        self._next = asyncio.Lock()  # A queue alone would let a newcomer pass those that wait.
+
+    async def __aenter__(self) -> None:
+        async with self._next:
+            await self._inside.put(None)
+
+    async def __aexit__(self, *_: object) -> None:
+        self._inside.get_nowait()
 
 
 async def within(timeout: float | None, work: Coroutine[Any, Any, T]) -> T:
