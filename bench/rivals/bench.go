@@ -32,7 +32,7 @@ func distances() []*distance {
 	return []*distance{
 		{
 			repeated: []scenario{(*bench).first, (*bench).again, (*bench).brief, (*bench).rested, (*bench).contended, (*bench).spread},
-			last:     []scenario{(*bench).crash},
+			last:     []scenario{(*bench).crash, large(crowdRate, (*bench).crowd)},
 		},
 		{trip: time.Millisecond, repeated: apart, last: []scenario{large(upkeepHeld, (*bench).upkeep)}},
 		{trip: 40 * time.Millisecond, repeated: apart, last: []scenario{large(readerWait, (*bench).readers)}},

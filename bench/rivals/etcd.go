@@ -18,8 +18,8 @@ import (
 
 func etcd() system {
 	return system{
-		name:    "etcd",
-		promise: "one holder at a time, with revisions as fencing tokens, in the order of requests. Three servers with their default settings, which write to disk; concurrency.Mutex, a session for each client, whose lease of 60 s is renewed. Readers use its recipe RWMutex",
+		name:    "etcd with a shared lease",
+		promise: "one holder at a time, with revisions as fencing tokens, in the order of requests. Three servers with their default settings, which write to disk; concurrency.Mutex, with a session for each client. Its lease of 60 s begins before the clock starts, and serves all locks of that client. Readers use its recipe RWMutex",
 		serve:   serveEtcd,
 		readers: etcdReaders,
 		join: func(at []string, site int, ttl time.Duration) (func() (locker, error), error) {

@@ -17,13 +17,13 @@ import (
 func postgres() system {
 	return system{
 		name: "PostgreSQL",
-		promise: "advisory locks at one server, which is at one of the three sites; default settings, and pgx with a connection for each client. " +
+		promise: "advisory locks at one server, which is at one of the three sites; default settings except for more connections, and pgx with a connection for each client. " +
 			"One holder at a time while that server runs and the holder's connection lasts; no fencing tokens. " +
 			"A restart or a failover drops all locks, and a holder does not learn that until it uses its connection. " +
 			"There is no lease: a killed process frees its locks at once, but a dead machine keeps them until TCP gives up, after about two hours by default",
-		noRenewals: true,
-		serve:      servePostgres,
-		readers:    postgresReaders,
+		noUpkeep: true,
+		serve:    servePostgres,
+		readers:  postgresReaders,
 		join: func(at []string, _ int, _ time.Duration) (func() (locker, error), error) {
 			return func() (locker, error) { return dialPostgres(at[0]) }, nil
 		},
@@ -72,7 +72,9 @@ func servePostgres(dir string, n *network) (servers, []string, error) {
 	if out, err := initdb.CombinedOutput(); err != nil {
 		return nil, nil, fmt.Errorf("initdb: %w\n%s", err, out)
 	}
-	p, err := start(dir, slices.Concat(as, []string{filepath.Join(bin, "postgres"), "-D", data, "-k", dir, "-h", "127.0.0.1", "-p", port(at[0])})...)
+	maxConnections := fmt.Sprint(crowdSize + 100)
+	server := []string{filepath.Join(bin, "postgres"), "-D", data, "-k", dir, "-h", "127.0.0.1", "-p", port(at[0]), "-N", maxConnections}
+	p, err := start(dir, slices.Concat(as, server)...)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -16,10 +16,10 @@ import (
 
 func redisServers() system {
 	return system{
-		name:       "Redis with redsync",
-		promise:    "one holder at a time as long as the clocks and pauses of all stay within the lease; no fencing tokens, and no order. Three servers with their default settings, in memory; redsync's own, with which a lease of 8 s is not renewed, and a waiter asks again after 50 to 250 ms",
-		noRenewals: true,
-		serve:      serveRedis,
+		name:     "Redis with redsync",
+		promise:  "one holder at a time as long as the clocks and pauses of all stay within the lease; no fencing tokens, and no order. Three servers with their default settings, in memory; redsync's own, with which a lease of 8 s is not renewed, and a waiter asks again after 50 to 250 ms",
+		noUpkeep: true,
+		serve:    serveRedis,
 		join: func(at []string, _ int, ttl time.Duration) (func() (locker, error), error) {
 			return func() (locker, error) {
 				var pools []redispool.Pool

@@ -32,7 +32,7 @@ func large(figure string, s scenario) scenario {
 
 // upkeep counts the bytes between the sites while one of them holds many locks.
 func (b *bench) upkeep(c *cluster, _ int) error {
-	if c.noRenewals {
+	if c.noUpkeep {
 		return nil
 	}
 	count := func(figure string) {

@@ -131,16 +131,29 @@ func (b *bench) spread(c *cluster, round int) error {
 
 // many has clients take locks as often as they can.
 func (b *bench) many(c *cluster, t task, clients int) ([]loop, error) {
-	t.Do, t.Length = "many", b.length
+	if err := c.beginLoops(t, clients, b.length); err != nil {
+		return nil, err
+	}
+	return c.endLoops()
+}
+
+// beginLoops spreads the clients evenly over the sites, and starts their loops.
+func (c *cluster) beginLoops(t task, clients int, length time.Duration) error {
+	t.Do, t.Length = "many", length
 	for i, w := range c.workers {
 		t.Clients = nil
 		for k := i; k < clients; k += processes {
 			t.Clients = append(t.Clients, k/processes)
 		}
 		if err := w.begin(t); err != nil {
-			return nil, err
+			return err
 		}
 	}
+	return nil
+}
+
+// endLoops waits until the time of the loops is over.
+func (c *cluster) endLoops() ([]loop, error) {
 	var loops []loop
 	for _, w := range c.workers {
 		o, err := w.end()

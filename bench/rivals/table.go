@@ -21,6 +21,8 @@ const (
 	handOvers   = "10 clients, one lock: handoffs a second"
 	fairness    = "the same: Jain's fairness index"
 	longestWait = "the same: longest wait, in ms"
+	crowdRate   = "1,000 clients, one lock: handoffs a second"
+	crowdCPU    = "the same: ms of the servers' CPU time for a handoff"
 	ownLocks    = "16 clients with 4 locks each: pairs a second"
 	randomLocks = "16 clients, any of 64 locks: pairs a second"
 	crashed     = "holder killed, with a lease of 2 s: seconds until the next one enters"
@@ -34,7 +36,7 @@ const failed = "failed"
 var (
 	// times are the figures that the tables give in round trips.
 	times  = []string{firstLock, lockAgain, handBrief, handRested, tryTaken, readerWait}
-	others = []string{handOvers, fairness, longestWait, ownLocks, randomLocks, crashed, upkeepHeld, upkeepIdle}
+	others = []string{handOvers, fairness, longestWait, crowdRate, crowdCPU, ownLocks, randomLocks, crashed, upkeepHeld, upkeepIdle}
 )
 
 func quantile(times []time.Duration, q float64) time.Duration {

@@ -18,7 +18,7 @@ const zkJar = "/usr/share/java/zookeeper.jar"
 func zookeeper() system {
 	return system{
 		name:    "ZooKeeper",
-		promise: "one holder at a time, in the order of requests; no fencing tokens in this client. Three servers with the settings of Debian's package, which write to disk; go-zookeeper, with a session of 10 s for each client",
+		promise: "one holder at a time, in the order of requests; no fencing tokens in this client. Three servers with the settings of Debian's package but no limit on connections, which write to disk; go-zookeeper, with a session of 10 s for each client",
 		warm:    15 * time.Second,
 		noTry:   true,
 		serve:   serveZookeeper,
@@ -47,6 +47,7 @@ func serveZookeeper(dir string, n *network) (servers, []string, error) {
 	for i := range 3 {
 		home := filepath.Join(dir, fmt.Sprint("zookeeper", i))
 		config := fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%s\nclientPortAddress=127.0.0.1\nminSessionTimeout=2000\nadmin.enableServer=false\n", home, port(at[i]))
+		config += "maxClientCnxns=0\n" // All clients of a crowd have the same address.
 		for j := range 3 {
 			config += fmt.Sprintf("server.%d=%s:%s\n", j+1, n.from(i, at[3:6])[j], port(n.from(i, at[6:])[j]))
 		}
