@@ -17,7 +17,7 @@ import (
 func conchEmbedded() system {
 	return system{
 		name:    "Conch in the program",
-		promise: "one holder at a time, with fencing tokens; a lock goes straight to the next waiter. Leases of 5 s are renewed, and kept in memory by a majority",
+		promise: "one holder at a time, with fencing tokens; a lock goes straight to the next waiter, and the machines take turns. Leases of 5 s are renewed, and kept in memory by a majority",
 		serve: func(_ string, n *network) (servers, []string, error) {
 			at, err := n.addresses(processes)
 			return nil, at, err

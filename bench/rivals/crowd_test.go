@@ -23,7 +23,9 @@ func TestCrowdFigures(t *testing.T) {
 		t.Errorf("got %v, %v", c.figures, err)
 	}
 
-	if err := c.addCrowd(append(loops, loop{Client: 3, Stays: at(1)}), readings); err == nil {
+	loops = append(loops, loop{Client: 3, Stays: at(1)})
+	overlapping := large(crowdRate, func(*bench, *cluster, int) error { return c.addCrowd(loops, readings) })
+	if err := overlapping(nil, c, 0); err == nil {
 		t.Error("two holders before the first reading are not noticed")
 	}
 }

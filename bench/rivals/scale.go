@@ -19,10 +19,14 @@ const (
 )
 
 // large wraps a scenario that a slow machine may not manage. If it fails, its figure is marked,
-// and the run goes on.
+// and the run goes on. Two holders end the run, because no slowness excuses them.
 func large(figure string, s scenario) scenario {
 	return func(b *bench, c *cluster, round int) error {
-		if err := s(b, c, round); err != nil {
+		err := s(b, c, round)
+		if errors.Is(err, errOverlap) {
+			return err
+		}
+		if err != nil {
 			fmt.Fprintf(os.Stderr, "%s: %s: %v\n", c.name, figure, err)
 			c.failed = append(c.failed, figure)
 		}

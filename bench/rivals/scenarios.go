@@ -206,6 +206,8 @@ type contention struct {
 	longest   time.Duration
 }
 
+var errOverlap = errors.New("were inside at the same time")
+
 // judge wants one at a time inside.
 func judge(loops []loop) (contention, error) {
 	type entry struct {
@@ -229,7 +231,7 @@ func judge(loops []loop) (contention, error) {
 	slices.SortFunc(all, func(a, b entry) int { return cmp.Compare(a.From, b.From) })
 	for i := 1; i < len(all); i++ {
 		if all[i].From < all[i-1].To {
-			return c, fmt.Errorf("clients %d and %d were inside at the same time", all[i-1].client, all[i].client)
+			return c, fmt.Errorf("clients %d and %d %w", all[i-1].client, all[i].client, errOverlap)
 		}
 		if all[i].client != all[i-1].client {
 			c.handOvers++
