@@ -47,7 +47,8 @@ func TestJoinWithLongTTL(t *testing.T) {
 func TestJoinWaitsForACopy(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.three()
-		for i := range 500 {
+		// Two copies share each uplink unevenly, so a single one must take two minutes.
+		for i := range 1000 {
 			h := must(w.peers["a"].Mutex(fmt.Sprint("note/", i)).Lock(t.Context()))
 			if err := errors.Join(h.SetNote(t.Context(), make([]byte, conch.MaxNote)), h.Unlock()); err != nil {
 				t.Fatal(err)
