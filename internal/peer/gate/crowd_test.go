@@ -126,13 +126,15 @@ func rateOfWaiters(t *testing.T, peer string, waiters int) (rate int64) {
 	return rate
 }
 
+// Both crowds are so large that a lock's token does not stay at the peer from one poll to the next. Polls
+// of a smaller crowd would need no messages.
 func TestWaitersShareOneBudget(t *testing.T) {
 	t.Parallel()
 	longtest.Skip(t)
 	for _, peer := range []string{"a", "d"} {
-		some, many := rateOfWaiters(t, peer, 100), rateOfWaiters(t, peer, 500)
-		if many > 2*some {
-			t.Errorf("at %s, 100 waiters cost %d messages a second, and 500 cost %d", peer, some, many)
+		some, many := rateOfWaiters(t, peer, 500), rateOfWaiters(t, peer, 1500)
+		if many > some*3/2 {
+			t.Errorf("at %s, 500 waiters cost %d messages a second, and 1,500 cost %d", peer, some, many)
 		}
 	}
 }
