@@ -84,7 +84,11 @@ func (o *operator) leave() {
 // episode causes faults, judges what the peers say about them, and repairs them.
 func (o *operator) episode() {
 	o.wiped, o.change, o.snapshot = "", nil, nil
-	if !o.gentle && !o.invited() && o.rng.IntN(4) == 0 {
+
+	// Conch does not support snapshots. The records survive one only if the voter has copied them before
+	// it votes again, and a slow uplink takes longer.
+	survivesSnapshot := !o.gentle && !o.invited() && o.uplink == 0
+	if survivesSnapshot && o.rng.IntN(4) == 0 {
 		o.takeSnapshot()
 	}
 	faults := 1 + o.rng.IntN(8)
