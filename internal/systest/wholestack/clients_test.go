@@ -186,6 +186,20 @@ func (o *operator) servesClients() []string {
 	})
 }
 
+// servesThroughout waits for a time, and returns the peers that have served clients all along. Readiness
+// can come and go, as when a choked uplink keeps breaking its links. The result is nil if ctx ends first.
+func (o *operator) servesThroughout(ctx context.Context, length time.Duration) []string {
+	peers := o.servesClients()
+	for end := time.Now().Add(length); len(peers) > 0 && time.Now().Before(end); {
+		if !pause(ctx, firstTTL/8) {
+			return nil
+		}
+		still := o.servesClients()
+		peers = slices.DeleteFunc(peers, func(peer string) bool { return !slices.Contains(still, peer) })
+	}
+	return peers
+}
+
 // sendNewcomer starts a client that knows all peers, and begins at the given one. Whatever is wrong
 // with that peer, the client must get a free lock if another peer can grant it.
 func (o *operator) sendNewcomer(first string) {
@@ -211,8 +225,9 @@ func (o *operator) sendNewcomer(first string) {
 	if !pause(waiting, settling) {
 		return
 	}
+
 	// The peers have noticed the faults by now, so their readiness counts.
-	if peers := o.servesClients(); len(peers) > 0 && pause(waiting, 3*longestTTL) && slices.Equal(peers, o.servesClients()) {
+	if peers := o.servesThroughout(waiting, 3*longestTTL); len(peers) > 0 {
 		o.failf("a client that began at %s gets no free lock, although it knows %v, which are ready", first, peers)
 	}
 }
