@@ -28,7 +28,9 @@ func TestImpostors(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		conn, err := grpc.NewClient("passthrough:///"+tr.Addr().String(), grpc.WithTransportCredentials(credentials.NewTLS(source.Client("b", "h2"))))
+		// Peers have static windows. With others, gRPC answers each beat with a ping, which keeps an accepted stream open.
+		conn, err := grpc.NewClient("passthrough:///"+tr.Addr().String(), grpc.WithTransportCredentials(credentials.NewTLS(source.Client("b", "h2"))),
+			grpc.WithStaticStreamWindowSize(1<<20))
 		if err != nil {
 			t.Fatal(err)
 		}
