@@ -89,6 +89,12 @@ func TestScripts(t *testing.T) {
 		playScript(t, "algorithm relay; ttl 12s; memos kept; memos removed; peers a b c; run; late c-a; request a; run;"+
 			"write a; run; write a; run; release a; request a; read a; run; + sees")
 	})
+	// The token dies with f. Then voter a hears only from d, and b only from e, and f gets the votes of these two.
+	t.Run("each vote names another sharer", func(t *testing.T) {
+		playScript(t, "algorithm relay; ttl 12s; voters a b c; peers a b c d e f; run; request d 1/2; run; request e 1/2; run;"+
+			"request f; run; restart f; run; late d-b e-a c-f; run 40s;"+
+			"request f 1/2; run; status; + d is inside; + e is inside; - f is inside; release d; run; + enters")
+	})
 	t.Run("a later caller takes over an admitted request", func(t *testing.T) {
 		playScript(t, "algorithm relay; ttl 12s; locks x x+; peers a b c; run; request a x; run; request b x 1/3; request c x 1/3; run;"+
 			"late a-b; release a x; run; request b x+ 1/3; cancel b x+; late; run; + does not use the number; status; + x: b is inside")

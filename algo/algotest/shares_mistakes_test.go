@@ -21,7 +21,7 @@ var shareMistakes = []mistake{
 		in:   "relay/internal/holder/candidate.receiveVote",
 		old:  "c.sharers.Merge(",
 		new:  "if len(m.Inside) > 0 {\nc.sharers = nil\n}\nc.sharers.Merge(",
-		by:   "shares", stories: "relay-shares",
+		by:   "script",
 	},
 	{
 		what: "m80 a voter that has told a candidate who is inside adds others",
