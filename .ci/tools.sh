@@ -146,6 +146,8 @@ need_prometheus() {
 # need_module_tools does the same for the other modules.
 need_module_tools() {
 	need chromium
+	need_pytest
+	export PYTHON=$python # packaging/release builds the wheel with this interpreter.
 	compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || need initdb postgresql
 	[ "$(uname)" != Linux ] || need systemd-sysusers systemd
 }

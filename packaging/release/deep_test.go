@@ -20,7 +20,7 @@ func deepRelease(t *testing.T) (source, dir string) {
 		t.Skip("run it with .ci/deep, on Debian")
 	}
 	source, dir = checkout(t), filepath.Join(t.TempDir(), "dist")
-	if err := release(source, dir, []target{{"linux", "amd64"}}); err != nil {
+	if err := release(source, dir, order{targets: []target{{"linux", "amd64"}}}); err != nil {
 		t.Fatal(err)
 	}
 	return source, dir

@@ -5,6 +5,10 @@
 //
 // With -here, it makes only the files for this machine's system and processor.
 //
+// With -publish, it makes the files that the workflow Release attaches to a tag, which include the
+// wheel of the Python package. The checkout must be exactly the commit with the version's tag. The
+// interpreter that $PYTHON names, or else python3, must have pip, setuptools and wheel.
+//
 // The version is the one that conch version prints, with or without a tag. The same commit and
 // the same version of Go give the same files, on any machine.
 package main
@@ -18,7 +22,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 )
 
@@ -31,12 +34,22 @@ var targets = []target{
 	{"windows", "amd64"}, {"windows", "arm64"},
 }
 
+// order says which files to make.
+type order struct {
+	targets []target
+	publish bool // The commit must have its tag, and the files include the wheel.
+}
+
 func main() {
-	wanted := targets
-	if slices.Equal(os.Args[1:], []string{"-here"}) {
-		wanted = []target{{runtime.GOOS, runtime.GOARCH}}
-	} else if len(os.Args) != 1 {
-		fmt.Fprintln(os.Stderr, "usage: go run -C packaging/release . [-here]")
+	wanted := order{targets: targets}
+	switch strings.Join(os.Args[1:], " ") {
+	case "":
+	case "-here":
+		wanted.targets = []target{{runtime.GOOS, runtime.GOARCH}}
+	case "-publish":
+		wanted.publish = true
+	default:
+		fmt.Fprintln(os.Stderr, "usage: go run -C packaging/release . [-here | -publish]")
 		os.Exit(64)
 	}
 	root := filepath.Join("..", "..")
@@ -48,9 +61,9 @@ func main() {
 	fmt.Println("the files are in the folder dist of the repository")
 }
 
-// release makes files for the targets from the checkout at root. It writes them to dir, which
+// release makes the wanted files from the checkout at root. It writes them to dir, which
 // must not exist or be empty.
-func release(root, dir string, targets []target) error {
+func release(root, dir string, wanted order) error {
 	switch old, err := os.ReadDir(dir); {
 	case len(old) > 0:
 		return fmt.Errorf("%s has files of an earlier release: remove them first", dir)
@@ -77,10 +90,18 @@ func release(root, dir string, targets []target) error {
 	if err := checkNumber(root, v.name); err != nil {
 		return err
 	}
+	if wanted.publish {
+		if err := checkTagged(root, v.name); err != nil {
+			return err
+		}
+		if err := writeWheel(root, dir, filepath.Join(work, "python"), v); err != nil {
+			return err
+		}
+	}
 	if err := document(program, v, extras); err != nil {
 		return err
 	}
-	for _, t := range targets {
+	for _, t := range wanted.targets {
 		if err := pack(root, dir, filepath.Join(work, fmt.Sprintf("conch_%s_%s_%s", v.name, t.os, t.arch)), extras, t, v); err != nil {
 			return fmt.Errorf("%s/%s: %w", t.os, t.arch, err)
 		}

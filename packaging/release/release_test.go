@@ -14,7 +14,7 @@ import (
 // The files of a release are the same wherever they are made, and work. A commit without a tag is
 // released on this system: it has the files of this checkout.
 func TestRelease(t *testing.T) {
-	here := []target{{runtime.GOOS, runtime.GOARCH}}
+	here := order{targets: []target{{runtime.GOOS, runtime.GOARCH}}}
 	root, dir := checkout(t), filepath.Join(t.TempDir(), "dist")
 	if err := release(root, dir, here); err != nil {
 		t.Fatal(err)

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The files to publish come only from the tagged commit, and include a wheel that works.
+func TestPublish(t *testing.T) {
+	python := cmp.Or(os.Getenv("PYTHON"), "python3")
+	if err := exec.Command(python, "-c", "import pip, setuptools, wheel").Run(); err != nil {
+		t.Skipf("%s lacks pip, setuptools or wheel: %v", python, err)
+	}
+	root, wanted := checkout(t), order{publish: true}
+	refused := func(want string) {
+		t.Helper()
+		if err := release(root, t.TempDir(), wanted); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+
+	refused("git tag v1.2.3")
+	run(t, root, "git", "tag", "v1.2.3")
+
+	first, second := t.TempDir(), t.TempDir()
+	for _, dir := range []string{first, second} {
+		if err := release(root, dir, wanted); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const wheel = "conchlock-1.2.3-py3-none-any.whl"
+	sums := read(t, first, "checksums.txt")
+	if !strings.Contains(sums, wheel) || sums != read(t, second, "checksums.txt") {
+		t.Errorf("the checksums lack the wheel, or differ from those of a second build:\n%s", sums)
+	}
+	run(t, first, "sha256sum", "--check", "--strict", "checksums.txt")
+
+	site := t.TempDir()
+	run(t, first, python, "-m", "pip", "--isolated", "install", "--no-index", "--target", site, wheel)
+	if said := run(t, site, python, "-c", "import conch; print(conch.__version__, end='')"); said != "1.2.3" {
+		t.Errorf("the installed package has the version %q", said)
+	}
+
+	t.Setenv("PYTHON", filepath.Join(site, "missing"))
+	refused("set PYTHON")
+	if err := write(filepath.Join(root, "README.md"), "edited"); err != nil {
+		t.Fatal(err)
+	}
+	refused("README.md")
+}
