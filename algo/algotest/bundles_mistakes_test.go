@@ -65,4 +65,25 @@ var bundleMistakes = []mistake{
 		new:  "",
 		by:   "bundles unit",
 	},
+	{
+		what: "b10 a lock takes no step after the messages of its sharers",
+		in:   "relay/Process.Step",
+		old:  "p.settle()",
+		new:  "",
+		by:   "batches",
+	},
+	{
+		what: "b11 a late answer revives sharers, since not even the first takes a step",
+		in:   "relay/Process.deliver",
+		old:  " || l.batch != p.batch.number",
+		new:  "",
+		by:   "unit",
+	},
+	{
+		what: "b12 a voter overlooks a stub that an earlier release has stored out of order",
+		in:   "relay/internal/voter/stubs.restore",
+		old:  "cmp.Compare(a.Number, b.Number)",
+		new:  "0",
+		by:   "unit",
+	},
 }

@@ -20,5 +20,8 @@ func (l *lock) check() error {
 	if l.idle() && l.wake > l.site.Now { // Otherwise it is about to be.
 		return errors.New("invariant 1: it could be forgotten")
 	}
+	if l.unsettled {
+		return errors.New("invariant 8: it has received a message, and taken no step since")
+	}
 	return cmp.Or(l.voter.View().Check(), l.holder.View().Check(l.parked), l.site.Queue.Check())
 }
