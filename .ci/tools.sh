@@ -83,7 +83,7 @@ need_golangci_lint() { need_version golangci-lint 2.12.2 github.com/golangci/gol
 # need_pytest sets $python to an interpreter that has pytest, gevent and eventlet, and can build wheels.
 # With micromamba, that is the oldest Python that clients/python supports.
 need_pytest() {
-	local modules='import eventlet, gevent, pip, pytest, setuptools, wheel'
+	local modules='import setuptools, eventlet, gevent, pip, pytest, wheel' # With Python 3.9, setuptools fails after pip.
 	if has micromamba; then
 		python=$tools/python-3.9/bin/python
 		"$python" -c "$modules" 2>/dev/null ||

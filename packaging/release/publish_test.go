@@ -12,7 +12,7 @@ import (
 // The files to publish come only from the tagged commit, and include a wheel that works.
 func TestPublish(t *testing.T) {
 	python := cmp.Or(os.Getenv("PYTHON"), "python3")
-	if err := exec.Command(python, "-c", "import pip, setuptools, wheel").Run(); err != nil {
+	if err := exec.Command(python, "-c", "import setuptools, wheel, pip").Run(); err != nil {
 		t.Skipf("%s lacks pip, setuptools or wheel: %v", python, err)
 	}
 	root, wanted := checkout(t), order{publish: true}
