@@ -20,7 +20,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # Some modules need a later patch release than go.mod names.
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       - if: github.event_name == 'push' || github.event_name == 'pull_request'
         run: .ci/run
