@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/access/rules"
 	"github.com/conchlock/conch/internal/peer/audit"
 	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/text/lockname"
 	"github.com/conchlock/conch/view"
 )
 
@@ -111,9 +112,10 @@ func called(name string) string {
 }
 
 // checkLook returns an error if the program may not look at a lock or, with an empty name, at
-// any.
+// any. The view of the probe's lock needs no more rights than that of all locks, because show hides
+// the same from both.
 func (a *access) checkLook(ctx context.Context, lock string) error {
-	if lock == "" {
+	if lock == "" || lock == lockname.Probe {
 		return a.checkNamed(ctx)
 	}
 	return a.check(ctx, rules.See, lock)

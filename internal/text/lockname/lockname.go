@@ -15,6 +15,9 @@ import (
 // MaxLen is the length of the longest name, in bytes.
 const MaxLen = 200
 
+// Probe names a lock that nobody takes. A client watches it to learn which peers answer.
+const Probe = "conch.unused-lock-for-probes"
+
 // Normal returns the one spelling of a name that can be typed in several ways which look
 // alike:
 //
