@@ -27,7 +27,7 @@ const citedAround = 3
 // Upkeep is as for legend.
 func (r *run) appendix(d *draft, most int, upkeep bool) error {
 	d.heading(1, r.id("logs"), fmt.Sprintf("Appendix: the logs of run %d", r.number))
-	d.paragraph("What each peer recorded, line by line: the number of the line in ", mono("NAME"+trace.Suffix), " of the run's folder ", mono(r.name),
+	d.paragraph("What each peer recorded, line by line: the number of the line in ", mono(r.name+"/NAME"+trace.Suffix),
 		", the peer's wall clock (UTC), its Lamport time, and what happened. Entries, exits and deaths stand out. References such as ", mono("a:17"), " mean line 17 of the log of peer a.")
 	if r.number == 1 {
 		r.legend(d, upkeep)
@@ -71,7 +71,9 @@ func (r *run) arrivedUnacknowledged() (map[trace.MessageID]bool, error) {
 // legend explains the words of the logs that the chapters do not use. Upkeep says whether any log has some.
 func (r *run) legend(d *draft, upkeep bool) {
 	text := say("An ", bold("incarnation"), " is one life of a peer, from a start to a stop or crash. After a crash, its clock jumps ahead of ",
-		"all times that it may have used. ", mono("a-1-4"), " names the fourth message of the first incarnation of a.")
+		"all times that it may have used. ", mono("a-1-4"), " names the fourth message of the first incarnation of a. ",
+		"When a connection closes, as at the end of a run, a peer logs each message that is not yet acknowledged. ",
+		"Such a line is not shown if the message did arrive.")
 	if upkeep {
 		text = say(text, " ", bold("Upkeep"), " marks messages that no entry needs.")
 	}
@@ -92,7 +94,10 @@ func (r *run) logOf(d *draft, reader *history.Reader, most int, arrived map[trac
 	note := func(text string) { log.Lines = append(log.Lines, document.LogLine{Text: text, Strong: true}) }
 	skipped := func() {
 		if folded > 0 {
-			text := wording.Count(folded, "line") + " left out: messages that arrived, but were not yet acknowledged when their link ended"
+			text := fmt.Sprintf("%d lines about closed connections are not shown.", folded)
+			if folded == 1 {
+				text = "1 line about a closed connection is not shown."
+			}
 			log.Lines = append(log.Lines, document.LogLine{Text: text})
 		}
 		if left > 0 {

@@ -37,7 +37,7 @@ func TestAppendixTellsWhatHasArrived(t *testing.T) {
 
 	said := text(compose(t, options(), write(t, run)).Blocks)
 	for want, count := range map[string]int{
-		"2 lines left out: messages that arrived, but were not yet acknowledged":                             1,
+		"2 lines about closed connections are not shown.":                                                    1,
 		"has no acknowledgement for lost to b when the link ends a-1-4; no log shows that b has received it": 1,
 		"drops discarded from a to b a-1-3":                                                                  1,
 		"has no acknowledgement":                                                                             2,

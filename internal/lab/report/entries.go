@@ -52,11 +52,12 @@ func (r *run) order(d *draft) {
 }
 
 func (r *run) entryRow(e *entry) []document.Text {
-	row := cells(e.number, bold(string(e.peer)), mono(e.stamp), uint64(e.token), "?", "?", "", r.line(e.pos, false), "")
+	row := cells(e.number, bold(string(e.peer)), "", uint64(e.token), "?", "?", "", r.line(e.pos, false), "")
 	if !e.share.Whole() {
 		row[3] = say(fmt.Sprintf("%d (%s)", e.token, trace.Portion(e.share)))
 	}
 	if e.asked > 0 {
+		row[2] = say(mono(e.stamp.String()))
 		row[4], row[6] = say(wording.Milliseconds(e.waited())), say(r.line(e.askedPos, false))
 	}
 	switch {

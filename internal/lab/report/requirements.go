@@ -31,9 +31,9 @@ func (a *assignment) requirements() {
 		say(a.section("runs"), ". ", a.ofShown(func(r *run) document.Text { return say(wording.Count(len(r.peers), "peer")) })))
 	row("Technical 6: messages that lead to an entry, and a discussion",
 		say("Sender and receiver log each such message with its Lamport time. The sender adds the reason."),
-		say(a.discussed(), ". The logs are in ", to(a.runs[0].id("logs"), "the appendix"), "."))
+		say(a.discussed(), ". The logs are in ", to(a.calm.id("logs"), "the appendix"), "."))
 	a.part("requirements", "The requirements")
-	a.paragraph("The evidence cites the logs in the appendix: ", mono("a:17"), " is line 17 of peer a there, and of the file ", mono("a.ndjson"), ".")
+	a.paragraph("The evidence cites the logs in the appendix: ", mono("a:17"), " is line 17 of peer a in the run that is named, and of its file ", mono("a.ndjson"), ".")
 	a.add(t)
 	a.paragraph("The peers' service is defined in ", mono(schemaFile), ". A ", mono("Frame"), " carries packets, and an ", mono("Answer"),
 		" acknowledges them. Each message of the algorithm is one ", mono("Packet"), ". This is an excerpt:")

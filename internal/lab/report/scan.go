@@ -79,7 +79,7 @@ type entry struct {
 	token    algo.Token
 	lowest   algo.Token // of the holds that were inside when it entered, itself among them
 	share    algo.Share
-	stamp    string // of the request
+	stamp    algo.Stamp // of the request
 	asked    int
 	askedAt  time.Time
 	entered  int
@@ -91,6 +91,8 @@ type entry struct {
 	askedPos history.Pos
 	pos      history.Pos
 	endPos   history.Pos
+
+	knownToHolder bool // its request happened before the exit of another peer
 }
 
 // waited is from request to entry, by the peer's own clock.
@@ -112,7 +114,10 @@ type wish struct {
 	seq   int
 	at    time.Time
 	pos   history.Pos
-	stamp string
+	stamp algo.Stamp
+	index uint64 // in the trace of its peer
+
+	knownToHolder bool // it happened before the exit of another peer
 }
 
 // scanRun reads a run.
@@ -185,7 +190,9 @@ func (s *scan) request(e *history.Merged) {
 			l.giveUp(e.Who, e.Peer, e.At)
 		}
 	case trace.Request:
-		s.lock(e.Lock).requests[e.Who] = wish{s.seq, e.At.Add(-e.Waited), e.Pos, e.Stamp().String()}
+		s.lock(e.Lock).requests[e.Who] = wish{seq: s.seq, at: e.At.Add(-e.Waited), pos: e.Pos, stamp: e.Stamp(), index: e.Index}
+	case trace.Exit:
+		s.lock(e.Lock).markKnown(e)
 	case trace.Cancel:
 		s.lock(e.Lock).giveUp(e.Who, e.Peer, e.At)
 	}
@@ -238,6 +245,16 @@ func (s *scan) live(e *history.Merged) {
 	}
 }
 
+// markKnown marks the open requests of other peers that happened before an exit.
+func (l *scannedLock) markKnown(exit *history.Merged) {
+	for who, w := range l.requests {
+		if who != exit.Who && exit.Past.Has(who, w.index) {
+			w.knownToHolder = true
+			l.requests[who] = w
+		}
+	}
+}
+
 // giveUp ends the request of a peer, if one is open.
 func (l *scannedLock) giveUp(who int, peer algo.PeerName, at time.Time) {
 	if w, open := l.requests[who]; open {
@@ -251,6 +268,7 @@ func (l *scannedLock) enter(seq int, e *history.Merged) *entry {
 	from := l.requests[e.Who]
 	delete(l.requests, e.Who)
 	x := &entry{peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share, stamp: from.stamp, asked: from.seq, askedAt: from.at, askedPos: from.pos, entered: seq, at: e.At, pos: e.Pos}
+	x.knownToHolder = from.knownToHolder
 	if from.seq == 0 {
 		x.askedAt = e.At
 	}

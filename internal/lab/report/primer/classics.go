@@ -34,6 +34,9 @@ func ricartAgrawala() *Primer {
 			{"Enter", "A peer enters when all others have replied.",
 				Lines{Events: []trace.Kind{trace.Enter}, Receives: []string{"reply"}, Notes: []string{"needs this reply no more"}}},
 		},
+		Suits: "Every peer follows the same three rules, so no server is needed (R1). The stamps alone decide who goes " +
+			"first, which gives safety (R2) and liveness (R3) without any timeout. The price is that every peer must " +
+			"answer every request: that is cheap with a few peers, but new requests have to wait while any peer is down.",
 		Safe: "Suppose that two peers are inside at the same time. Then each has replied to the other's request (rule 3). " +
 			"Call the peer with the older request P, and the other Q. If P had received Q's request before asking, P's " +
 			"stamp would be the newer one. So P had already asked, and holds its reply back until it has left (rule 2). " +
@@ -72,6 +75,10 @@ func lamport() *Primer {
 			{"Release", "A peer that leaves sends RELEASE to all others. Every peer removes that request from its queue.",
 				Lines{Events: []trace.Kind{trace.Exit, trace.Cancel}, Sends: []string{"release"}, Receives: []string{"release"}}},
 		},
+		Suits: "Every peer keeps its own copy of the queue, so no server is needed (R1). All peers serve the requests in the " +
+			"order of their stamps, which gives safety (R2) and liveness (R3) without any timeout. The price is that " +
+			"every peer takes part in every entry: that is cheap with a few peers, but new requests have to wait while " +
+			"any peer is down.",
 		Safe: "Take two requests. Before the peer with the newer one enters, it has received a later message from the other " +
 			"peer (rule 3). Messages arrive in order, so it has received the older request, too, and waits for its RELEASE.",
 		Live:   stampsGrow + "It is then first in its own queue, and every peer acknowledges it (rule 2).",
@@ -116,6 +123,10 @@ func maekawa() *Primer {
 			{"Release", "A peer that leaves sends RELEASE to its quorum.",
 				Lines{Events: []trace.Kind{trace.Exit, trace.Cancel}, Sends: []string{"release"}, Receives: []string{"release"}}},
 		},
+		Suits: "Every peer both asks for permission and gives it, so no server is needed (R1). Quorums that overlap give " +
+			"safety (R2) without asking every peer, and the stamps resolve deadlocks (R3). The price is more kinds of " +
+			"messages, which pays off only with many peers, and a request has to wait while any member of its quorum is " +
+			"down.",
 		Safe: "A peer is inside only while its whole quorum is locked for it. Any two quorums share a member, and that " +
 			"member is locked for one request at a time (rule 2).",
 		Live: stampsGrow + "Newer requests that cannot win give their locks back (rule 3), and a holder releases them, so " +
@@ -164,6 +175,9 @@ func tokenRing() *Primer {
 			{"Enter", "A waiting peer enters when it has the token.",
 				Lines{Events: []trace.Kind{trace.Enter}}},
 		},
+		Suits: "Every peer has the same role in the ring, so no server is needed (R1). A single token makes safety easy to " +
+			"see (R2), and each waiting peer gets its turn within one round (R3). The price is that the token also passes " +
+			"through peers that do not want it, and a peer that is down breaks the ring until it is restarted.",
 		Safe: oneToken,
 		Live: "A WANT travels backwards until it meets the token or an earlier WANT. The token then moves forwards, and " +
 			"each peer on its way enters at most once before it arrives.",
@@ -198,6 +212,9 @@ func suzukiKasami() *Primer {
 			{"Enter", "A waiting peer enters when it has the token.",
 				Lines{Events: []trace.Kind{trace.Enter}, Receives: []string{"token"}}},
 		},
+		Suits: "The queue of waiting peers travels with the token, so no server is needed (R1). A single token makes safety " +
+			"easy to see (R2), and the queue gives each request its turn (R3). The price is that a peer without the token " +
+			"has to ask all others, and nobody can enter while the peer with the token is down.",
 		Safe: oneToken,
 		Live: "A request reaches every peer, including the one that has the token or gets it next. That peer appends it " +
 			"to the queue, which is served in order and has no peer in it twice.",
@@ -235,6 +252,10 @@ func raymond() *Primer {
 				Notes:    []string{"keeps the privilege", "lets the privilege rest"},
 			}},
 		},
+		Suits: "Every peer follows the same two rules and keeps only its own queue, so no server is needed (R1). A single " +
+			"token makes safety easy to see (R2), and the queues give each request its turn (R3). The price is that the " +
+			"token stops at each peer on its way through the tree, and a request has to wait while any of those peers is " +
+			"down.",
 		Safe: oneToken,
 		Live: "The directions always lead to the privilege, so a request leaves a chain of queue entries that ends there. " +
 			"Each queue is served in order, and a peer that passes the privilege on asks for it back if others still wait.",
@@ -272,6 +293,9 @@ func naimiTrehel() *Primer {
 			{"Enter", "A waiting peer enters when it has the token.",
 				Lines{Events: []trace.Kind{trace.Enter}, Receives: []string{"token"}}},
 		},
+		Suits: "Each peer keeps only its own link of the queue, so no server is needed (R1). A single token makes safety " +
+			"easy to see (R2), and the queue gives each request its turn (R3). The price is that a request may be " +
+			"forwarded several times, and has to wait if a peer on its way or the peer with the token is down.",
 		Safe: oneToken,
 		Live: "The guesses form no cycle, so every request reaches the end of the queue. Later requests queue behind it, " +
 			"and the token moves along the queue.",

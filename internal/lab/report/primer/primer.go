@@ -15,6 +15,7 @@ type Primer struct {
 	Title  string // Title is the algorithm's name in a heading.
 	Idea   string // Idea is the algorithm in a paragraph.
 	Rules  []Rule
+	Suits  string // Suits says in two or three sentences why the algorithm suits the assignment, and at what price.
 	Safe   string // Safe says why no two peers are inside at the same time.
 	Live   string // Live says why every request is granted.
 	Crash  string // Crash says what happens when a holder dies.

@@ -40,6 +40,10 @@ func relay() *Primer {
 				Lines{Events: []trace.Kind{trace.Lost}}},
 		},
 		Functions: []string{"candidate.ask", "Voter.voteFor", "Voter.inquire", "owner.pass", "owner.renew", "lock.expire"},
+		Suits: "Any majority of the voters can grant the lock, so no server is needed (R1). The single token of a term gives " +
+			"safety (R2), and passing it to the oldest request gives liveness (R3), which the leases preserve even if a " +
+			"holder crashes. The price is more rules, and two assumptions: the clocks run at nearly the same rate, and a " +
+			"majority of the voters can be reached.",
 		Safe: "Suppose that two peers are inside at the same time. Each has a token with a valid lease. Within one term " +
 			"there is only one token, because the winner creates it once and a peer that sends it no longer has it " +
 			"(rules B and D). So the tokens belong to different terms, and each term has the votes of a majority. Any two " +

@@ -31,6 +31,9 @@ type Path struct {
 // Has says that an event led to the entry.
 func (p *Path) Has(at Place) bool { return p.told[at] }
 
+// Add counts one more event among those that led to the entry.
+func (p *Path) Add(at Place) { p.told[at] = true }
+
 // Path returns what led to the k-th entry: the events that Tell tells of, and
 // the end of the hold.
 func (s *Stories) Path(k int) (*Path, error) {
