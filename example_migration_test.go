@@ -2,41 +2,69 @@ package conch_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
+	"os"
+	"time"
 
 	"github.com/conchlock/conch"
 )
 
-// migrateOnce returns nil when the migration has succeeded, on this machine or on another. Each
-// version has its own lock, because one lock remembers only its last 600 keys.
-func migrateOnce(ctx context.Context, locks conch.Locks, version string, migrate func(context.Context, conch.Token) error) error {
-	err := locks.Mutex("migrate/"+version).Do(ctx, migrate, conch.Once(version))
-	if errors.Is(err, conch.ErrDone) {
+// migrateAtStart returns nil when the database has all steps that this version needs. All versions use
+// one lock, and the database itself records its steps. Another replica may take those steps while this
+// one waits, so migrate must read that record again.
+func migrateAtStart(ctx context.Context, locks conch.Locks, upToDate func(context.Context) bool, migrate func(context.Context, conch.Token) error) error {
+	if upToDate(ctx) {
 		return nil
 	}
-	return err
+	return locks.Mutex("migrate").Do(ctx, migrate, conch.WithLease(2*time.Minute))
 }
 
-// Every replica asks for the migration at every start, and only the first one runs it.
+// Every replica checks the database at every start, and one at a time takes the missing steps.
 func Example_migration() {
-	locks := join() // or a client, from client.New
-	defer locks.Close()
+	locks, leave := joinLocal() // or a client, from client.New
+	defer leave()
+
+	const needed = 2
+	taken := 0 // A real program reads this from a table of the database.
+	upToDate := func(context.Context) bool { return taken >= needed }
+	migrate := func(context.Context, conch.Token) error {
+		for ; taken < needed; taken++ {
+			fmt.Println("taking step", taken+1)
+		}
+		return nil
+	}
 
 	for start := 1; start <= 2; start++ {
-		err := migrateOnce(context.Background(), locks, "42", func(context.Context, conch.Token) error {
-			fmt.Println("migrating to version 42")
-			return nil
-		})
-		if err != nil {
+		if err := migrateAtStart(context.Background(), locks, upToDate, migrate); err != nil {
 			log.Print(err)
 			return
 		}
 		fmt.Println("start", start, "can use the database")
 	}
 	// Output:
-	// migrating to version 42
+	// taking step 1
+	// taking step 2
 	// start 1 can use the database
 	// start 2 can use the database
+}
+
+// joinLocal starts a throwaway cluster, as conch init --local does. A long lease needs a cluster from Init.
+func joinLocal() (peer *conch.Peer, leave func()) {
+	dir, err := os.MkdirTemp("", "conch")
+	if err != nil {
+		log.Fatal(err)
+	}
+	cfg := conch.Config{Name: "a", Dir: dir, Local: true}
+	if _, err := conch.Init(context.Background(), cfg); err != nil {
+		log.Fatal(err)
+	}
+	peer, err = conch.Join(context.Background(), cfg)
+	if err != nil {
+		log.Fatal(err)
+	}
+	return peer, func() {
+		peer.Close()
+		os.RemoveAll(dir)
+	}
 }

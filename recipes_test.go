@@ -18,35 +18,84 @@ import (
 
 // These tests run the functions of the examples, which docs/go.md shows as recipes.
 
+// schema is a database whose steps take three minutes each, which is longer than the recipe's lease.
+type schema struct {
+	t         *testing.T
+	taken     atomic.Int32
+	migrating atomic.Bool
+}
+
+// start runs the recipe for a replica whose version needs so many steps.
+func (s *schema) start(locks conch.Locks, needed int32) {
+	upToDate := func(context.Context) bool { return s.taken.Load() >= needed }
+	err := migrateAtStart(s.t.Context(), locks, upToDate, func(ctx context.Context, _ conch.Token) error {
+		if s.migrating.Swap(true) {
+			s.t.Error("two migrations run at once")
+		}
+		defer s.migrating.Store(false)
+
+		for !upToDate(ctx) {
+			select {
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			case <-time.After(3 * time.Minute):
+				s.taken.Add(1)
+			}
+		}
+		return nil
+	})
+	if taken := s.taken.Load(); err != nil || taken < needed {
+		s.t.Errorf("a replica goes on after %d of %d steps, with %v", taken, needed, err)
+	}
+}
+
 func TestRecipeMigration(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		cluster := conchtest.New(t, 3)
-		broken := errors.New("no such table")
-		err := migrateOnce(t.Context(), cluster.Client("a"), "42", func(context.Context, conch.Token) error { return broken })
-		if !errors.Is(err, broken) {
-			t.Fatalf("a failed migration returns %v", err)
-		}
-
-		for _, version := range []string{"42", "43"} {
-			var runs atomic.Int32
+	for name, run := range map[string]func(*testing.T, *conchtest.Cluster, *schema){
+		"two versions take turns": func(t *testing.T, cluster *conchtest.Cluster, db *schema) {
 			var replicas sync.WaitGroup
 			for _, name := range []string{"a", "b", "c"} {
-				locks := cluster.Client(name)
-				replicas.Go(func() {
-					err := migrateOnce(t.Context(), locks, version, func(context.Context, conch.Token) error {
-						time.Sleep(time.Second)
-						runs.Add(1)
-						return nil
-					})
-					if err != nil || runs.Load() != 1 {
-						t.Errorf("%s goes on after %d runs of version %s, with %v", name, runs.Load(), version, err)
-					}
-				})
+				older, newer := cluster.Client(name), cluster.Client(name)
+				replicas.Go(func() { db.start(older, 1) })
+				replicas.Go(func() { db.start(newer, 2) })
 			}
 			replicas.Wait()
-		}
-	})
+			if taken := db.taken.Load(); taken != 2 {
+				t.Errorf("%d steps were taken, want 2", taken)
+			}
+		},
+		"a recreated database is migrated again": func(_ *testing.T, cluster *conchtest.Cluster, db *schema) {
+			db.start(cluster.Client("a"), 1)
+			db.taken.Store(0)
+			db.start(cluster.Client("a"), 1)
+		},
+		"a failed migration runs again": func(t *testing.T, cluster *conchtest.Cluster, db *schema) {
+			broken := errors.New("no such table")
+			err := migrateAtStart(t.Context(), cluster.Client("a"),
+				func(context.Context) bool { return false },
+				func(context.Context, conch.Token) error { return broken })
+			if !errors.Is(err, broken) {
+				t.Errorf("a failed migration returns %v", err)
+			}
+			db.start(cluster.Client("b"), 1)
+		},
+		"a migration outlasts an outage": func(_ *testing.T, cluster *conchtest.Cluster, db *schema) {
+			time.AfterFunc(time.Minute, func() { cluster.Cut("a") })
+			time.AfterFunc(time.Minute+90*time.Second, func() { cluster.Heal() })
+			db.start(cluster.Client("a"), 1)
+		},
+		"an up-to-date replica needs no peer": func(_ *testing.T, cluster *conchtest.Cluster, db *schema) {
+			locks := cluster.Client("a")
+			cluster.Crash("a")
+			db.taken.Store(2)
+			db.start(locks, 1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) { run(t, conchtest.NewInvited(t, 3), &schema{t: t}) })
+		})
+	}
 }
 
 func TestRecipeLeader(t *testing.T) {

@@ -3,8 +3,9 @@
 //
 //	migration app.db
 //
-// The peer on this machine is asked for the lock (conch peer). The fence refuses what comes
-// from a migration that was paused for so long that another one has gone on.
+// The peer on this machine is asked for the lock (conch init), and only if steps are missing. All
+// versions use one lock, whose long lease outlasts an outage. The fence refuses what comes from a
+// migration that was paused for so long that another one has gone on.
 package main
 
 import (
@@ -33,9 +34,7 @@ func main() {
 	if len(os.Args) != 2 {
 		log.Fatal("usage: migration DATABASE")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
-	defer cancel()
-	peers, err := client.Dial(ctx, client.Config{})
+	peers, err := client.New(client.Config{})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -45,7 +44,7 @@ func main() {
 		log.Fatal(err)
 	}
 	defer db.Close()
-	done, err := migrate(ctx, peers, db)
+	done, err := migrate(context.Background(), peers, db)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -53,20 +52,32 @@ func main() {
 }
 
 // migrate takes the steps that are left, and returns how many that were.
-func migrate(ctx context.Context, peers interface{ Mutex(string) *conch.Mutex }, db *sql.DB) (done int, err error) {
-	hold, err := peers.Mutex("migration").Lock(ctx)
-	if err != nil {
+func migrate(ctx context.Context, locks conch.Locks, db *sql.DB) (done int, err error) {
+	// An up-to-date program waits neither for a later version's migration nor for a peer.
+	version, err := readVersion(ctx, db)
+	if err != nil || version >= len(steps) {
 		return 0, err
 	}
-	defer hold.Unlock()
-	ctx = hold.Context() // ends when the lock is lost
+
+	err = locks.Mutex("migration").DoHold(ctx, func(ctx context.Context, hold *conch.Hold) (err error) {
+		done, err = takeSteps(ctx, hold, db)
+		return err
+	}, conch.WithLease(2*time.Minute), conch.WithWait(10*time.Minute))
+	return done, err
+}
+
+// takeSteps does the work of migrate under the lock. Each step commits together with its number.
+func takeSteps(ctx context.Context, hold *conch.Hold, db *sql.DB) (done int, err error) {
 	if err := fence.CreateTable(ctx, db); err != nil {
 		return 0, err
 	}
-	var version int
-	if err := db.QueryRowContext(ctx, `PRAGMA user_version`).Scan(&version); err != nil {
+
+	// Another program may have taken steps while this one waited.
+	version, err := readVersion(ctx, db)
+	if err != nil {
 		return 0, err
 	}
+
 	for ; version < len(steps); version++ {
 		err := fence.With(hold).InTx(ctx, db, nil, func(tx *sql.Tx) error {
 			if _, err := tx.ExecContext(ctx, steps[version]); err != nil {
@@ -81,4 +92,10 @@ func migrate(ctx context.Context, peers interface{ Mutex(string) *conch.Mutex },
 		done++
 	}
 	return done, nil
+}
+
+// readVersion returns how many steps the database has.
+func readVersion(ctx context.Context, db *sql.DB) (version int, err error) {
+	err = db.QueryRowContext(ctx, `PRAGMA user_version`).Scan(&version)
+	return version, err
 }

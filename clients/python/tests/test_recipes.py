@@ -24,26 +24,39 @@ def client(binary):
         yield peers
 
 
-def test_a_migration_runs_once_for_each_version(client):
-    runs = []
-    migrate_once = recipe("migrate_once", client, migrate=lambda v, token: runs.append(v))
+def test_migrations_of_all_versions_take_turns(client):
+    steps = []
 
     def start(version):
-        migrate_once(version)
-        assert version in runs
+        def migrate(hold):
+            with pytest.raises(conch.NotAcquired):
+                other.lock("migrate", wait=0)
+            steps.extend(range(len(steps) + 1, version + 1))
 
-    with ThreadPoolExecutor(6) as replicas:
-        list(replicas.map(start, ["42", "43"] * 3))
-    assert sorted(runs) == ["42", "43"]
+        def up_to_date():
+            return len(steps) >= version
+
+        recipe("migrate_at_start", client, up_to_date=up_to_date, migrate=migrate)()
+        assert version in steps
+
+    with conch.Conch() as other, ThreadPoolExecutor(6) as replicas:
+        for _ in ("a new database", "the same one, recreated"):
+            steps.clear()
+            list(replicas.map(start, [1, 2] * 3))
+            assert steps == [1, 2]
 
 
 def test_a_failed_migration_runs_again(client):
-    def fail(version, token):
-        raise LookupError(version)
+    def fail(hold):
+        raise LookupError
 
     for _ in range(2):
         with pytest.raises(LookupError):
-            recipe("migrate_once", client, migrate=fail)("42")
+            recipe("migrate_at_start", client, up_to_date=lambda: False, migrate=fail)()
+
+
+def test_an_up_to_date_replica_needs_no_peer():
+    recipe("migrate_at_start", None, up_to_date=lambda: True)()
 
 
 def test_a_request_gets_503_while_its_lock_is_taken(client):
