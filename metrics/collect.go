@@ -3,6 +3,7 @@ package metrics
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -19,6 +20,7 @@ var (
 	held       = prometheus.NewDesc("conch_locks_held", "Locks that are held at this peer.", nil, nil)
 	wanted     = prometheus.NewDesc("conch_locks_wanted", "Locks that callers at this peer are waiting for.", nil, nil)
 	waiting    = prometheus.NewDesc("conch_waiting_callers", "Calls at this peer that are waiting for a lock.", nil, nil)
+	oldestHold = prometheus.NewDesc("conch_lock_oldest_hold_seconds", "Age of the oldest hold at this peer, or 0 if there is none. Leaders, long leases and detached locks do not count.", []string{"lock"}, nil)
 	peerUp     = prometheus.NewDesc("conch_peer_up", "1 if messages can be exchanged with the other peer in both directions, else 0.", []string{"peer", "voter"}, nil)
 	ends       = prometheus.NewDesc("conch_certificate_end_timestamp_seconds", "When the certificate of the peer ends, in seconds since 1970. Only with TLS.", []string{"peer"}, nil)
 	roundTrip  = prometheus.NewDesc("conch_peer_round_trip_seconds", "Round-trip time to the other peer, measured when the stream to it was last set up.", []string{"peer"}, nil)
@@ -38,7 +40,7 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, c := range m.counted() {
 		c.Describe(to)
 	}
-	for _, d := range []*prometheus.Desc{ready, tolerance, voterState, trouble, abstaining, held, wanted, waiting, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault,
+	for _, d := range []*prometheus.Desc{ready, tolerance, voterState, trouble, abstaining, held, wanted, waiting, oldestHold, peerUp, ends, roundTrip, storeUsed, storeLimit, storeFault,
 		reserved, reservedLeft, jobsKnown, jobState, jobFailures, jobFailedAt, jobPausedAt, jobOverlong,
 		jobOverdue, jobFailing, jobMissed, jobMissedAt, jobNext, jobSucceeded, jobTook} {
 		to <- d
@@ -84,6 +86,9 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	gauge(held, float64(holds))
 	gauge(wanted, float64(wants))
 	gauge(waiting, float64(calls))
+	for label, age := range m.oldestHolds(s.Locks) {
+		gauge(oldestHold, age.Seconds(), label)
+	}
 	if s.Store.Limit > 0 || s.Store.Failing {
 		gauge(storeFault, number(s.Store.Failing), "failing")
 	}
@@ -111,6 +116,26 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 			gauge(roundTrip, p.RoundTrip.Seconds(), p.Name)
 		}
 	}
+}
+
+// oldestHolds returns the age of the oldest hold for each label, which is 0 without a hold. Leaders
+// are meant to hold for ever, so they would hide a leak. Reservations are no holds of a peer.
+func (m *Metrics) oldestHolds(locks []view.LockStatus) map[string]time.Duration {
+	ages, now := make(map[string]time.Duration), time.Now()
+	for _, l := range locks {
+		if l.Held && !l.Leads {
+			// Each hold takes m.mu anew, so that a scrape of many does not hold up the peer's events.
+			label := m.lock(l.Name).label
+			ages[label] = max(ages[label], now.Sub(l.Since))
+		}
+	}
+
+	for _, label := range m.labelsInUse() {
+		if _, isHeld := ages[label]; !isHeld {
+			ages[label] = 0
+		}
+	}
+	return ages
 }
 
 func number(yes bool) float64 {
