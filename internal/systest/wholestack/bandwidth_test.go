@@ -68,15 +68,23 @@ func (s *sites) hold(peer string, count int, options ...conch.Option) {
 	}
 }
 
+// read takes so many shares of one lock.
+func (s *sites) read(from conch.Locks, count int) {
+	s.t.Helper()
+	for range count {
+		h, err := from.RWMutex("read").RLock(s.t.Context())
+		s.must(err)
+		s.holds = append(s.holds, h)
+	}
+}
+
 // holdEachKind takes an exclusive hold, a shared one and a long lease at each of the peers.
 func (s *sites) holdEachKind(peers ...string) {
 	s.t.Helper()
 	for _, peer := range peers {
 		s.hold(peer, 1)
 		s.hold(peer, 1, conch.WithLease(20*time.Second))
-		h, err := s.Peer(peer).RWMutex("read").RLock(s.t.Context())
-		s.must(err)
-		s.holds = append(s.holds, h)
+		s.read(s.Peer(peer), 1)
 	}
 }
 
@@ -176,6 +184,10 @@ func TestStatedBandwidth(t *testing.T) {
 	for name, load := range map[string]func(*sites){
 		"holds":  func(s *sites) { s.hold("a", 1000) },
 		"leases": func(s *sites) { s.hold("a", 200, conch.WithLease(20*time.Second)) },
+
+		"readers of a client": func(s *sites) { s.read(s.Client("a"), 1000) },
+		// The last reader takes the token away, so the others must ask for time themselves.
+		"readers at a peer": func(s *sites) { s.read(s.Peer("a"), 999); s.read(s.Peer("b"), 1) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			atSites(t, 3, 3, func(s *sites) {
