@@ -16,7 +16,8 @@ const (
 	NoFault  DiskFault = ""
 	ReadOnly DiskFault = "read-only" // A probe notices this fault, and no other.
 	NoSpace  DiskFault = "full"
-	// Hung blocks the writes of memos until the fault ends, so the peer cannot be closed before then.
+	// Hung blocks the writes of memos and of the mark of an old copy until the fault ends, so the peer
+	// cannot be closed before then.
 	// A peer makes its other writes under its mutex, and virtual time stands still while a goroutine
 	// waits for a mutex. So such a write fails instead, and the peer's links fall silent like those of a
 	// frozen peer, until SetCut restores them.

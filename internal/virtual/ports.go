@@ -187,6 +187,13 @@ func (d *disk) Record() (r membership.Record, used bool, err error) {
 	return r, used, nil
 }
 
+// IsOldCopy implements join.Disk.
+func (d *disk) IsOldCopy() (bool, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.saved.oldCopy, nil
+}
+
 // Enter implements join.Disk.
 func (d *disk) Enter(name algo.PeerName, r membership.Record) error {
 	if err := d.KeepMembership(r); err != nil {

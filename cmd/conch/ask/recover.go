@@ -172,7 +172,7 @@ func (r *recovery) risks() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "Surviving voters: %s. Lost voters: %s.\n", list(r.Survivors), list(r.Lost))
 	switch {
-	case len(r.Survivors) <= len(r.Lost):
+	case !r.plan.HasMajority():
 	case r.plan.Undecided > 0:
 		fmt.Fprintf(&text, "THE SURVIVORS ARE A MAJORITY, but version %d is undecided. Start them and try conch voters replace first. "+
 			"If it is refused because that version would have no majority, and the lost voters cannot come back, only a recovery helps.\n", r.plan.Undecided)
@@ -194,6 +194,9 @@ func (r *recovery) risks() string {
 		text.WriteString("- Reservations that only the lost voters had are gone, so their locks can have two holders. " +
 			"Stop all work that relies on --lease or conch acquire before you start the peer.\n" +
 			"- Reservations that were released may come back. Find them with conch locks; conch why NAME says how to end one.\n")
+	}
+	for _, name := range r.plan.OldCopies {
+		fmt.Fprintf(&text, "- The directory of %s is an old copy. What only its original had is gone, and notes that were removed since may come back.\n", name)
 	}
 	for _, c := range r.plan.Damaged {
 		fmt.Fprintf(&text, "- The records of %s are damaged at %s, and are left out.\n", c.Damage, c.Name)

@@ -16,3 +16,14 @@ func TestRecoverQualifiesItsAdviceWhileAStepIsUndecided(t *testing.T) {
 		}
 	}
 }
+
+// The survivors would wait for each other if they were started.
+func TestRecoverCountsNoOldCopyInAMajority(t *testing.T) {
+	all := []algo.PeerName{"a", "b", "c"}
+	for copies, majority := range map[int]bool{1: true, 2: false} {
+		text := describeRecovery(&state.Plan{Peer: "c", Survivors: all, OldCopies: all[:copies]}).risks()
+		if strings.Contains(text, "ARE A MAJORITY") != majority || strings.Count(text, "is an old copy") != copies {
+			t.Errorf("%d old copies: %s", copies, text)
+		}
+	}
+}

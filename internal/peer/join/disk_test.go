@@ -149,22 +149,6 @@ func TestRejoinWithWrongClock(t *testing.T) {
 	})
 }
 
-func TestOldCopyOfADirectoryStops(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		w.found("a")
-		cfg := w.joinWithClock("b", w.invite("a", conch.Invite{}), 0)
-		old := conch.Config{Name: "b", Dir: t.TempDir()}
-		must(0, os.CopyFS(old.Dir, os.DirFS(cfg.Dir)))
-		lock(t, must(w.try(cfg)))
-		w.stop("b")
-		b := must(w.try(old))
-		w.pass(time.Minute)
-		if err := b.Err(); err == nil || !strings.Contains(err.Error(), "an old copy: empty it, and join again") {
-			t.Errorf("got %v", err)
-		}
-	})
-}
-
 // Storing a secret would stop or freeze b, whose vote all locks need.
 func TestNoNewSecretWhileTooFewVotersCanStore(t *testing.T) {
 	for _, fault := range []virtual.DiskFault{virtual.Hung, virtual.ReadOnly, virtual.NoSpace} {

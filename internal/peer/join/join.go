@@ -65,6 +65,8 @@ type Disk interface {
 	WriteKeys(data []byte) error
 	// Record returns the membership record, and whether any peer has used the directory.
 	Record() (r membership.Record, used bool, err error)
+	// IsOldCopy is state.IsOldCopy.
+	IsOldCopy() (bool, error)
 	// Enter is state.Enter.
 	Enter(name algo.PeerName, r membership.Record) error
 	// Reenter is state.Reenter.

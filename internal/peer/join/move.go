@@ -9,6 +9,7 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -37,6 +38,8 @@ import (
 //
 // That needs a majority of the other voters. Without one, the peer starts with its old key, and has
 // no links, because nobody dials its address. See displaced.go.
+//
+// A directory that is marked as an old copy takes the same steps. See oldcopy.go.
 
 const (
 	// addressWait is how long a member waits for its recorded address, because a VPN may only be late.
@@ -48,8 +51,9 @@ const (
 // mover is an entrant that has joined at an earlier start.
 type mover struct {
 	*entrant
-	began time.Time
-	known algo.Configuration // the latest that it has heard of
+	began   time.Time
+	known   algo.Configuration // the latest that it has heard of
+	oldCopy bool               // The directory is marked as an old copy.
 
 	reason      string      // why it has last had to wait
 	reasons     chan string // for statedir.Dir.ShowWaiting
@@ -63,6 +67,14 @@ func (e *entrant) chosen() bool {
 
 // listenSetting returns where the member was told to listen, or "" if that follows from its address.
 func (e *entrant) listenSetting() string { return cmp.Or(e.Listen, e.keys.Listen) }
+
+// fixedListen is listenSetting for binding a port. Port 0 stands for the one that the member got when it joined.
+func (e *entrant) fixedListen() string {
+	if strings.HasSuffix(e.Listen, ":0") {
+		return e.keys.Listen
+	}
+	return e.listenSetting()
+}
 
 func (e *entrant) hasLost(addr string) bool { return e.misses(addr, e.listenSetting(), e.keys.Had) }
 
@@ -99,27 +111,33 @@ func (h Host) showWaiting() (reasons chan string, stop func()) {
 }
 
 // move sets the address at which the peer starts. If that is not the recorded one, it joins again
-// first, and keeps trying for as long as a member could admit it.
+// first, and keeps trying for as long as a member could admit it. An old copy always joins again.
 func (e *entrant) move(ctx context.Context) error {
 	if e.keys.Local || !e.keys.listedIn(e.config) && !e.keys.movedIn(e.config) {
 		return nil
 	}
+	oldCopy, err := e.Disk.IsOldCopy()
+	if err != nil {
+		return refuse("Dir", "%v", err)
+	}
+
 	reasons, stop := e.showWaiting()
 	defer stop()
-	m := &mover{entrant: e, began: time.Now(), known: e.config, reasons: reasons}
+	m := &mover{entrant: e, began: time.Now(), known: e.config, oldCopy: oldCopy, reasons: reasons}
 	pauses := backoff.Backoff{Min: 100 * time.Millisecond, Max: askEvery}
 	for {
 		err := m.round(ctx)
 		if !errors.As(err, new(obstacle)) {
 			return err
 		}
-		if ctx.Err() == nil && err.Error() != m.reason {
-			m.reason = err.Error()
+		reason := m.explainWait(err.Error())
+		if ctx.Err() == nil && reason != m.reason {
+			m.reason = reason
 			m.reasons <- m.reason
 			e.Logger.Warn("cannot start yet, and keeps trying", "reason", m.reason)
 		}
 		if !pauses.Wait(ctx) {
-			return fmt.Errorf("cannot start the member (%s): %w", cmp.Or(m.reason, err.Error()), context.Cause(ctx))
+			return fmt.Errorf("cannot start the member (%s): %w", cmp.Or(m.reason, reason), context.Cause(ctx))
 		}
 	}
 }
@@ -145,15 +163,15 @@ func (m *mover) round(ctx context.Context) error {
 		m.addr = invite.WithPort(m.Advertise, port)
 	}
 	// Only the stored version counts here, because the peer would start with that.
-	if decidesAlone(m.config, own.Name) {
+	if decidesAlone(m.config, own.Name) && !m.oldCopy {
 		return m.startAlone(ctx, own)
 	}
 	switch {
 	case m.addr != own.Addr:
 	case !m.hasLost(own.Addr):
-		return nil
+		return m.stay(ctx, own)
 	case m.given && m.listenSetting() == "": // The peer reports that it cannot listen.
-		return nil
+		return m.stay(ctx, own)
 	case m.chosen():
 		return m.awaitOperator(own)
 	}
@@ -162,7 +180,7 @@ func (m *mover) round(ctx context.Context) error {
 		return obstacle(fmt.Sprintf("this machine does not have its address %s, and takes another one after %s", hostOf(own.Addr), addressWait))
 	}
 	if m.reason == "" {
-		m.reasons <- "this machine has a new address, and asks the other members to admit it there"
+		m.reasons <- m.explainWait("this machine has a new address, and asks the other members to admit it there")
 	}
 	return m.rejoin(ctx, own)
 }
@@ -177,7 +195,10 @@ func (m *mover) checkDisk() error {
 	if err == nil && (k.State == Empty || k.Addr != m.keys.Addr || k.Key.fingerprint() != m.keys.Key.fingerprint()) {
 		return refuse("Dir", "another peer has used it meanwhile: stop that one, and start this one again")
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return m.checkOldCopy()
 }
 
 func errCopy(own algo.Member) *Refusal {
@@ -203,7 +224,8 @@ func (m *mover) asker() (*Member, error) {
 	return asker, err
 }
 
-// rejoin asks the members, and applies at one that can admit this machine. It returns nil if there is none.
+// rejoin asks the members, and applies at one that can admit this machine. If there is none, it
+// returns nil, or an obstacle for an old copy.
 func (m *mover) rejoin(ctx context.Context, own algo.Member) error {
 	asker, err := m.asker()
 	if err != nil {
@@ -216,8 +238,10 @@ func (m *mover) rejoin(ctx context.Context, own algo.Member) error {
 	replies := asker.askAll(ctx, members[:min(len(members), 1+askFirst)])
 	m.answered = asker.places.answers()
 	switch later, err := m.hear(replies); {
-	case err != nil || ctx.Err() != nil:
-		return cmp.Or(err, context.Cause(ctx))
+	case err != nil:
+		return err
+	case ctx.Err() != nil: // The caller adds the reason for which the mover has waited.
+		return obstacle("the other members have not answered yet")
 	case later:
 		return m.round(ctx)
 	case replies[0].Version > 0:
@@ -225,15 +249,22 @@ func (m *mover) rejoin(ctx context.Context, own algo.Member) error {
 	}
 	admitter := slices.IndexFunc(replies, func(r reply) bool { return r.Admits })
 	witness := max(admitter, slices.IndexFunc(replies, func(r reply) bool { return r.Version > 0 }))
-	if _, port, _ := net.SplitHostPort(own.Addr); !m.given && witness > 0 {
+	needsAddr := !m.given && m.hasLost(own.Addr)
+	if _, port, _ := net.SplitHostPort(own.Addr); needsAddr && witness > 0 {
 		m.addr = net.JoinHostPort(ownaddr.Fixed(replies[witness].local), port)
-	} else if !m.given {
+	} else if needsAddr {
 		m.addr, err = m.guessAddr(own)
 	}
-	if err != nil || admitter < 0 {
+
+	switch {
+	case err != nil:
 		return err
+	case admitter >= 0:
+		return m.apply(ctx, asker, own, members[admitter])
+	case m.oldCopy:
+		return m.awaitVoters(own)
 	}
-	return m.apply(ctx, asker, own, members[admitter])
+	return nil
 }
 
 // hear takes the latest version from the replies, and reports whether that is news. It fails if the
@@ -267,7 +298,7 @@ func (m *mover) apply(ctx context.Context, asker *Member, own, at algo.Member) e
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}
-	port, err := m.openVacancy(cmp.Or(m.Listen, m.keys.Listen, listenFor(m.addr)), next, m.Logger)
+	port, err := m.openVacancy(cmp.Or(m.fixedListen(), listenFor(m.addr)), next, m.Logger)
 	if err != nil {
 		return err
 	}
@@ -307,12 +338,18 @@ func (m *mover) takeNextKey() error {
 	if err := m.Disk.Reenter(own.Name, membership.Record{ID: state.NewID(), Configuration: m.known}); err != nil {
 		return refuse("Dir", "%v", err)
 	}
-	m.config, m.keys.Had = m.known, m.had(m.keys, own.Addr)
+	before, _ := m.config.Member(own.Name)
+	m.config, m.keys.Had, m.oldCopy = m.known, m.had(m.keys, own.Addr), false
 	m.keys.Key, m.keys.Next, m.keys.Addr, m.keys.ClientAddr = *m.keys.Next, nil, own.Addr, own.ClientAddr
 	if err := m.keys.write(m.Disk); err != nil {
 		return err
 	}
-	m.Logger.Warn("this machine has a new address, and has joined its cluster again", "addr", own.Addr)
+
+	if own.Addr == before.Addr {
+		m.Logger.Warn("this machine has joined its cluster again, and has discarded its old records")
+	} else {
+		m.Logger.Warn("this machine has a new address, and has joined its cluster again", "addr", own.Addr)
+	}
 	return nil
 }
 

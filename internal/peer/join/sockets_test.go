@@ -2,7 +2,9 @@ package join_test
 
 import (
 	"context"
+	"errors"
 	"net"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/peer"
 	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/virtual"
@@ -77,4 +80,36 @@ func TestInitHearsOldPeers(t *testing.T) {
 	_ = a.Close()
 	_, err := conch.Init(t.Context(), conch.Config{Name: "a", Dir: t.TempDir(), Listen: a.Addr()})
 	wantRefusal(t, err, "Listen", "second cluster")
+}
+
+// A program that embeds a peer passes the same Config at each start, here with port 0.
+func TestOldCopyKeepsItsPort(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	a, _ := pair(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	cfg := conch.Config{Name: "s", Dir: t.TempDir(), Listen: "127.0.0.1:0", NoVote: true, Invitation: must(a.Invite(ctx, conch.Invite{}, by()))}
+	run := func() (addr string) {
+		p := must(conch.Join(ctx, cfg))
+		defer p.Close()
+		lock(t, p)
+		return p.Addr()
+	}
+	before, old := run(), t.TempDir()
+	must(0, os.CopyFS(old, os.DirFS(cfg.Dir)))
+	run()
+
+	cfg.Dir = old
+	copied := must(conch.Join(ctx, cfg))
+	select {
+	case <-copied.Done():
+	case <-ctx.Done():
+	}
+	if err := errors.Join(copied.Err(), copied.Close()); !errors.Is(err, state.ErrOldCopy) {
+		t.Fatalf("got %v, want ErrOldCopy", err)
+	}
+	if after := run(); after != before {
+		t.Errorf("%s has become %s", before, after)
+	}
 }

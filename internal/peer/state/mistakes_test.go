@@ -21,6 +21,9 @@ func TestMistakes(t *testing.T) {
 		{"a claim is adopted while its owner writes it", "UnreadableClaim", "file.adoptBlankClaim", "(patience); !blank()", "(patience); false"},
 		{"a copy passes for the open file", "ProbeCompares", "file.checkPlace", "os.SameFile(open, named)", "named != nil"},
 		{"a move to another disk passes for a rename", "ProbeCompares", "unlinked", "stat.Nlink == 0", "stat == nil"},
+		{"an old copy opens", "OldCopyDoesNotOpen", "State.begin", "s.isOldCopy(b)", "false"},
+		{"the mark of an old copy outlasts a start", "OldCopyThatAnEarlierReleaseHasStarted", "State.isOldCopy", "marked != latest", "marked > latest"},
+		{"a recovery leaves the mark of an old copy", "OldCopyIsRecovered", "Recover", "b.Delete(keyOldCopy), ", ""},
 		{"an empty file is a new one", "EmptyFileIsRefused", "openFile", `return nil, f.damaged("it is empty")`, "_, _ = f, os.Remove(f.path)"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")

@@ -25,8 +25,15 @@ type Plan struct {
 	Peer      algo.PeerName   // the only voter of the new cluster
 	Survivors []algo.PeerName // the voters whose directories were given
 	Lost      []algo.PeerName // the other voters
+	OldCopies []algo.PeerName // the peers whose directories are marked as old copies
 	Damaged   []Contents      // the directories whose Damage is not empty
 	Undecided uint64          // a version that a directory has accepted and none knows to be in force, or 0
+}
+
+// HasMajority reports whether the survivors that may still vote are a majority of the voters.
+func (p *Plan) HasMajority() bool {
+	voting := slices.DeleteFunc(slices.Clone(p.Survivors), func(name algo.PeerName) bool { return slices.Contains(p.OldCopies, name) })
+	return 2*len(voting) > len(p.Survivors)+len(p.Lost)
 }
 
 // PlanRecovery merges the directories of stopped peers, for Recover in the first one. It changes nothing.
@@ -94,6 +101,9 @@ func plan(left []Contents, floor algo.Token) *Plan {
 	for _, c := range left {
 		if c.Damage != "" {
 			p.Damaged = append(p.Damaged, c)
+		}
+		if c.OldCopy {
+			p.OldCopies = append(p.OldCopies, c.Name)
 		}
 		if known := c.Record.Configuration; known.Version > latest.Version || latest.TTL == 0 {
 			latest = known
@@ -189,7 +199,7 @@ func Recover(dir string, r Recovery) error {
 		}
 		return errors.Join(err, putRecord(b, record), putFormer(b, former),
 			put(b, keyFloor, uint64(record.Configuration.Floor)), put(b, keyBound, uint64(max(old.Bound, r.Bound))),
-			b.Delete(keyBlank), b.Delete(keyStop), b.Delete(keyOutlived))
+			b.Delete(keyBlank), b.Delete(keyOldCopy), b.Delete(keyStop), b.Delete(keyOutlived))
 	})
 }
 

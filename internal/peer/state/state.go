@@ -186,7 +186,11 @@ func (s *State) begin(tx *bbolt.Tx, name algo.PeerName, at Moment) error {
 	if err := errors.Join(s.take(b, at), s.readMembership(b)); err != nil {
 		return err
 	}
+	if s.isOldCopy(b) {
+		return ErrOldCopy
+	}
 	return errors.Join(
+		b.Delete(keyOldCopy),
 		put(b, keyIncarnation, incarnation+1),
 		put(b, keyBound, uint64(max(s.bound, at.Bound))), // Nobody knows how old the longest promise is. See Bind.
 	)

@@ -73,23 +73,33 @@ type Contents struct {
 	Memos   []algo.LockMemo // sorted by lock
 	Blank   bool            // There may have been more memos.
 	Damage  string          // It names the locks whose memos are left out because they are damaged, or is empty.
+	OldCopy bool            // See State.MarkOldCopy.
 }
 
 // Inspect reads a directory without changing it. It fails if a peer is using it.
 func Inspect(dir string) (c Contents, err error) {
+	err = view(dir, func(tx *bbolt.Tx) (err error) {
+		c, err = contents(tx)
+		return err
+	})
+	return c, err
+}
+
+// view opens a directory that has a database for one transaction that only reads.
+func view(dir string, read func(*bbolt.Tx) error) error {
 	f, err := openExisting(dir)
 	if err != nil {
-		return c, err
+		return err
 	}
 	err = f.try(func() error {
 		return f.db.View(func(tx *bbolt.Tx) (err error) {
 			if err = verify(tx); err == nil {
-				c, err = contents(tx)
+				err = read(tx)
 			}
 			return inFile(f, err)
 		})
 	})
-	return c, errors.Join(err, f.close())
+	return errors.Join(err, f.close())
 }
 
 func contents(tx *bbolt.Tx) (Contents, error) {
@@ -106,7 +116,7 @@ func contents(tx *bbolt.Tx) (Contents, error) {
 	blank, damage := readBlank(tx)
 	return Contents{
 		Name: name, Managed: s.managed, Record: s.record, Floor: max(algo.Token(floor), s.record.Configuration.Floor), Bound: algo.Duration(bound),
-		Memos: intact, Blank: blank || len(damaged) > 0, Damage: cmp.Or(describe(damaged), damage),
+		Memos: intact, Blank: blank || len(damaged) > 0, Damage: cmp.Or(describe(damaged), damage), OldCopy: s.isOldCopy(b),
 	}, err
 }
 
