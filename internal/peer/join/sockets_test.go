@@ -20,7 +20,9 @@ import (
 	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/virtual"
+	"github.com/conchlock/conch/serve"
 )
 
 // pair starts the founder a and the member b on the loopback interface.
@@ -89,14 +91,14 @@ func TestOldCopyKeepsItsPort(t *testing.T) {
 	a, _ := pair(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	cfg := conch.Config{Name: "s", Dir: t.TempDir(), Listen: "127.0.0.1:0", NoVote: true, Invitation: must(a.Invite(ctx, conch.Invite{}, by()))}
+	cfg := conch.Config{Name: "s", Dir: system.ShortDir(t), Listen: "127.0.0.1:0", NoVote: true, Invitation: must(a.Invite(ctx, conch.Invite{}, by()))}
 	run := func() (addr string) {
-		p := must(conch.Join(ctx, cfg))
+		p := must(serve.Join(ctx, cfg, serve.Config{}))
 		defer p.Close()
-		lock(t, p)
+		lock(t, p.Peer)
 		return p.Addr()
 	}
-	before, old := run(), t.TempDir()
+	before, old := run(), system.ShortDir(t)
 	must(0, os.CopyFS(old, os.DirFS(cfg.Dir)))
 	run()
 
