@@ -27,6 +27,15 @@ def until(condition, what=""):
     return result
 
 
+def is_taken(client, lock):
+    """Report whether somebody holds a lock."""
+    try:
+        client.lock(lock, 0).release()
+    except conch.Taken:
+        return True
+    return False
+
+
 def claim_address(stack):
     """Return a free address that no other test gets until the exit stack closes.
 
@@ -112,7 +121,8 @@ def program(code, *args, **env):
         try:
             yield process
             process.stdin.close()
-            assert (process.stderr.read(), process.wait(LONG)) == ("", 0)
+            result = process.stderr.read(), process.wait(LONG)
+            assert result == ("", 0), result
         finally:
             process.kill()
 

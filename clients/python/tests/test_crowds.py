@@ -252,6 +252,33 @@ def test_many_owners_need_few_connections(local, new_proxy, name):
     assert proxy.connections <= 20
 
 
+@pytest.mark.parametrize("method", ["Release", "Cancel", "Ticket"])
+def test_the_shared_connection_has_no_limit_on_calls(proxy, other, name, method):
+    """The proxy answers no call until all have arrived, as if the peer were far away."""
+    names, arrivals = [f"{name}-{i}" for i in range(3 * 16)], []
+
+    def when_all_have_arrived(call):
+        arrivals.append(call)
+        until(lambda: len(arrivals) >= len(names))
+        return call.forward()
+
+    async def main():
+        async with conch.AsyncConch(proxy.addr, ttl=600, eager=method == "Ticket") as client:
+            requests = asyncio.gather(*map(client.lock, names))
+            if method == "Cancel":
+                await asyncio.to_thread(proxy.await_call, "Acquire", len(names))
+                requests.cancel()
+                await asyncio.gather(requests, return_exceptions=True)
+                await asyncio.to_thread(proxy.await_call, "Cancel", len(names))
+            else:
+                await asyncio.gather(*(hold.release() for hold in await requests))
+
+    proxy.rules[method] = when_all_have_arrived
+    with other.lock_all(names if method == "Cancel" else []):
+        asyncio.run(asyncio.wait_for(main(), SOON))
+    assert len(arrivals) == len(names)
+
+
 @pytest.mark.parametrize("method", ["Open", "Acquire"])
 def test_a_candidate_outlasts_a_limit(proxy, connect, name, caplog, method):
     failure = {"type": "conch.v1.Failure", "value": base64.b64encode(b"\n\x08TOO_MANY").decode()}

@@ -10,7 +10,7 @@ from peers import LONG, until
 from proxy import lose_call
 
 import conch
-from conch import _habits
+from conch import _candidacy
 
 
 def view(cluster, at):
@@ -49,7 +49,7 @@ def test_a_leader_that_loses_the_lead_is_a_candidate_again(cluster, one, name):
 def test_only_a_function_that_outlasts_its_lead_gets_a_warning(
     cluster, one, name, caplog, monkeypatch
 ):
-    monkeypatch.setattr(_habits, "STOP_TIME", 2)
+    monkeypatch.setattr(_candidacy, "STOP_TIME", 2)
     rounds = []
 
     def work(hold):

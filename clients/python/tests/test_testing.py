@@ -3,13 +3,14 @@
 import asyncio
 import os
 import pickle
+import queue
 import re
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
-from peers import LONG, ROOT, SOURCE
+from peers import LONG, ROOT, SOURCE, is_taken
 
 import conch
 from conch.testing import local_peer
@@ -103,3 +104,35 @@ def test_the_fixture_of_the_manual(binary, tmp_path):
     (tmp_path / "conch").symlink_to(binary)
     env = {**os.environ, "PATH": str(tmp_path), "PYTHONPATH": str(SOURCE)}
     subprocess.run([sys.executable, "-m", "pytest"], cwd=tmp_path, env=env, check=True)
+
+
+def test_a_lazy_client_follows_each_local_peer(binary, cluster, name):
+    peers, pinned = conch.Conch(lazy=True), conch.Conch(cluster.addr["a"], lazy=True)
+    with pinned, local_peer(binary) as outer, peers.lock("x", LONG) as hold:
+        for _ in range(2):
+            with local_peer(binary) as inner:
+                with peers.lock("x", LONG, once="k"), pinned.lock(name, LONG):
+                    assert (peers.addr, pinned.addr) == (inner, cluster.addr["a"])
+                peers.close()
+        assert peers.addr == outer and hold.left() and is_taken(peers, "x")
+
+
+def test_a_client_from_an_earlier_test_follows_the_next_peer(binary):
+    async def run_once(client):
+        async with client.lock("x", LONG, once="k"):
+            return client.addr
+
+    with local_peer(binary) as first:
+        client = conch.AsyncConch(lazy=True)
+        assert asyncio.run(run_once(client)) == first
+    with local_peer(binary) as second:
+        assert asyncio.run(run_once(client)) == second
+
+
+def test_the_end_of_a_local_peer_stops_the_leaders_of_lazy_clients(binary, background):
+    peers, holds = conch.Conch(lazy=True), queue.Queue()
+    with local_peer(binary):
+        leading = background(peers.lead, "x", lambda hold: (holds.put(hold), hold.wait()))
+        holds.get(timeout=LONG)
+    with pytest.raises(conch.Closed):
+        leading.result(LONG)

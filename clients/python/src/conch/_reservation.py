@@ -6,7 +6,7 @@ import functools
 from collections.abc import Awaitable, Callable
 
 from . import _loop
-from ._arguments import Duration, end_of_wait, lock_name, text
+from ._arguments import Duration, end_of_wait, lock_name, plain, text
 from ._base import BaseConch, request_for
 from ._jobs import WAIT
 from ._nested import Request
@@ -15,8 +15,8 @@ from ._owner import Owner, checked_length, checked_name, new_name
 
 class _BaseReservation:
     def __init__(self, conch: BaseConch, lock: str, owner: str | None, label: str):
-        self.lock = lock
-        self.owner = new_name() if owner is None else checked_name(owner)
+        self.lock = plain(lock)
+        self.owner = new_name() if owner is None else checked_name(lock, owner)
         self._conch, self._label = conch, label
 
     def __repr__(self) -> str:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from ._address import read_text
-from ._arguments import wrong_type
+from ._arguments import plain, wrong_type
 from ._errors import ConchError
 from ._names import Names
 
@@ -89,14 +89,16 @@ class Credentials:
 
 def _files_of(tls: TLS) -> tuple[Path, Path, Path]:
     """Return the certificate, the key and the authorities, where common tools write them."""
-    cert = Path(tls.cert).absolute()
+    cert = Path(plain(tls.cert)).absolute()
     keys = [Path(str(cert).removesuffix(".pem") + "-key.pem"), cert.with_suffix(".key")]
     with contextlib.suppress(OSError):  # Loading reports it.
         keys += [cert] if b"PRIVATE KEY-----" in cert.read_bytes() else []
     authorities = [cert.with_name("ca.pem"), cert.with_name("ca.crt")]
 
     def find(named: str | os.PathLike[str] | None, usual: list[Path]) -> Path:
-        return Path(named).absolute() if named else next(filter(os.path.exists, usual), usual[0])
+        if named:
+            return Path(plain(named)).absolute()
+        return next(filter(os.path.exists, usual), usual[0])
 
     return cert, find(tls.key, keys), find(tls.ca, authorities)
 

@@ -1,0 +1,238 @@
+"""What the exit and a fork of the process do to leaders and to waiting requests."""
+
+import importlib.util
+
+import pytest
+from peers import SOON, is_taken, output, program
+from test_green import PATCHES
+
+START = """
+import warnings
+warnings.simplefilter("ignore")
+{patch}
+import conch, logging, os, sys, threading
+logging.basicConfig(stream=sys.stdout, format="%(message)s")
+client, name = conch.Conch(sys.argv[1]), sys.argv[2]
+leads = threading.Event()
+"""
+each_library = pytest.mark.parametrize("library", PATCHES)
+
+
+def start(library=None):
+    """Return the first lines of a program that gevent or eventlet may have patched."""
+    if library and not importlib.util.find_spec(library):
+        pytest.skip(f"{library} is not installed")
+    return START.format(patch=PATCHES.get(library, ""))
+
+
+@pytest.mark.parametrize("library", [None, *PATCHES])
+def test_the_exit_stops_leaders_and_candidates(cluster, other, name, library):
+    code = """
+def work(hold):
+    leads.set()
+    hold.wait()
+    with client.lock(name + "-last"): print("stopping")
+    sys.stdin.readline()
+for _ in range(2): client.lead_in_background(name, work)
+leads.wait()
+"""
+    with program(start(library) + code, cluster.tcp["a"], name) as leader:
+        assert leader.stdout.readline() == "stopping\n" and is_taken(other, name)
+        print(file=leader.stdin, flush=True)
+        assert leader.stdout.read() == ""
+    other.lock(name, SOON).release()
+
+
+def test_the_exit_stops_an_async_leader_in_another_thread(cluster, other, name):
+    code = """
+import asyncio
+async def work(hold):
+    try:
+        leads.set()
+        await asyncio.Event().wait()
+    finally: print("stopped")
+async def main():
+    conch.AsyncConch(sys.argv[1]).lead_in_background(name, work)
+    await asyncio.Event().wait()
+threading.Thread(target=asyncio.run, args=[main()], daemon=True).start()
+leads.wait()
+"""
+    assert output(start() + code, cluster.tcp["a"], name) == "stopped\n"
+    other.lock(name, SOON).release()
+
+
+def test_the_exit_tells_a_leader_before_it_waits_for_its_pool(cluster, other, name):
+    code = """
+import concurrent.futures
+def work(hold):
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        job = pool.submit(hold.wait)
+        leads.set()
+        print(job.result(), pool.submit(int).result())
+client.lead_in_background(name, work)
+leads.wait()
+"""
+    assert output(start() + code, cluster.tcp["a"], name) == "True 0\n"
+    other.lock(name, SOON).release()
+
+
+def test_the_exit_does_not_release_under_a_slow_leader(cluster, other, name):
+    code = """
+conch._shutdown.STOP_TIME = conch._shutdown._LAST_WAIT = 0.05
+client.lead_in_background(name, lambda hold: (leads.set(), threading.Event().wait()))
+leads.wait()
+"""
+    assert output(start() + code, cluster.tcp["a"], name).count("was told to stop") == 1
+    assert is_taken(other, name)
+
+
+def test_a_process_that_outlives_its_main_thread_is_warned(cluster, other, name):
+    code = """
+conch._shutdown.EXIT_PAUSE = 0
+client.lead_in_background(name, lambda hold: (leads.set(), hold.wait()))
+leads.wait()
+threading.Thread(target=sys.stdin.read).start()
+"""
+    with program(start() + code, cluster.tcp["a"], name) as process:
+        assert "the main thread has ended" in process.stdout.readline()
+        other.lock(name, SOON).release()
+
+
+def test_the_exit_leaves_a_plain_lead_alone(cluster, name):
+    code = """
+import atexit
+atexit.register(lambda: print(holds[0].left() > 0))  # It runs after the package's handlers.
+""" + start()
+    code += """
+holds = []
+def work(hold):
+    holds.append(hold)
+    leads.set()
+    hold.wait()
+threading.Thread(target=client.lead, args=[name, work], daemon=True).start()
+leads.wait()
+"""
+    assert output(code, cluster.tcp["a"], name) == "True\n"
+
+
+@pytest.mark.parametrize("kind", ["plain", "lease"], indirect=True)
+@pytest.mark.parametrize("call", ["lock(name, **options)", "lead(name, print)", "lock_all([name])"])
+def test_the_exit_withdraws_requests_but_later_handlers_can_lock(kind, cluster, other, name, call):
+    code = f"""
+import atexit
+atexit.register(lambda: print(client.lock(name + "-last").release(), flush=True) or input())
+{start()}
+options = {kind.arguments(name)}
+threading.Thread(target=lambda: client.{call}, daemon=True).start()
+input()
+conch._acquiring.EXIT_PAUSE = 600
+"""
+    with other.lock(name), program(code, cluster.tcp["a"], name) as process:
+        cluster.await_waiters(name, 1)
+        print(file=process.stdin, flush=True)
+        assert process.stdout.readline() == "None\n"
+        assert not cluster.why(name).get("waiters")
+        print(file=process.stdin, flush=True)
+
+
+def test_a_request_is_repeated_if_the_process_outlasts_its_exit(cluster, other, name):
+    code = f"""
+import atexit
+atexit.register(lambda: print("exiting") or waiter.join())
+{start()}
+conch._acquiring.EXIT_PAUSE = 0.01
+waiter = threading.Thread(target=lambda: print(client.lock(name).release()), daemon=True)
+waiter.start()
+input()
+"""
+    with other.lock(name) as hold, program(code, cluster.tcp["a"], name) as process:
+        cluster.await_waiters(name, 1)
+        print(file=process.stdin, flush=True)
+        assert process.stdout.readline() == "exiting\n"
+        hold.release()
+        assert process.stdout.readline() == "None\n"
+
+
+def test_a_signal_handler_can_close_the_client_of_its_leader(cluster, other, name):
+    code = """
+import signal
+signal.signal(signal.SIGTERM, lambda *_: client.close())
+def work(hold):
+    os.kill(os.getpid(), signal.SIGTERM)
+    print(hold.wait())
+    sys.stdin.readline()
+    return "result"
+print(client.lead(name, work))
+"""
+    with program(start() + code, cluster.tcp["a"], name) as leader:
+        assert leader.stdout.readline() == "True\n" and is_taken(other, name)
+        print(file=leader.stdin, flush=True)
+        assert leader.stdout.readline() == "result\n"
+    other.lock(name, SOON).release()
+
+
+@each_library
+def test_a_forked_greenlet_is_no_candidate(cluster, name, library):
+    code = f"""
+seen, ended = [], threading.Event()
+def work(hold):
+    seen.append("leads")
+    green.spawn(leads.set)  # It runs when this greenlet waits.
+    seen.append(hold.wait())
+    ended.set()
+candidates = [client.lead_in_background(name, work) for _ in range(2)]
+leads.wait()
+if os.fork() == 0:
+    ended.wait({SOON})
+    client.lock(name + "-child").release()
+    print(seen, candidates[0].stop())
+    os._exit(0)
+os.wait()
+print(seen)
+client.close()
+print(ended.wait({SOON}))
+"""
+    said = output(start(library) + code, cluster.addr["a"], name)
+    assert said == "['leads', True] True\n['leads']\nTrue\n"
+
+
+@each_library
+def test_a_child_warns_of_a_plain_lead_and_leaves_its_cleanup(cluster, name, library):
+    code = """
+def work(hold):
+    green.spawn(leads.set)
+    try: hold.wait()
+    finally: print("cleanup")
+green.spawn(client.lead, name, work)
+leads.wait()
+if os.fork() == 0:
+    client.lock(name + "-child").release()
+    os._exit(0)
+os.wait()
+os._exit(0)
+"""
+    (line,) = output(start(library) + code, cluster.addr["a"], name).splitlines()
+    assert "Use lead_in_background" in line
+
+
+@pytest.mark.parametrize("call", ["lead", "lead_in_background"])
+def test_a_function_that_forks_goes_on_in_the_child_only_if_it_is_plain(cluster, name, call):
+    code = f"""
+parent = os.getpid()
+def work(hold):
+    if os.getpid() != parent:
+        print("the child leads", flush=True)
+        hold.release()
+        os._exit(0)
+    if os.fork() == 0:
+        thread = threading.current_thread()
+        threading.Thread(target=lambda: (thread.join(), os._exit(0)), daemon=True).start()
+        hold.check()
+    hold.release()
+    os.wait()
+    os._exit(0)
+client.{call}(name, work)
+leads.wait()
+"""
+    expected = "the child leads\n" if call == "lead" else ""
+    assert output(start() + code, cluster.addr["a"], name) == expected
