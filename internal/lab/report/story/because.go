@@ -29,39 +29,50 @@ func (t *tale) because() string {
 	for _, enter := range inside {
 		why = append(why, fmt.Sprintf("%s was inside when it asked (%s), %s", enter.Peer, mention(enter), t.until(enter)))
 	}
-	first, background := "then %s entered", ""
+	background := ""
 	switch {
 	case len(inside) > 0:
 	case len(then) > 0:
-		first = "%s got in ahead of it"
+		why = append(why, fmt.Sprintf("%s got in ahead of it", then[0].Peer))
 		background = fmt.Sprintf(" When %s asked, %s was not yet inside%s.", t.enter.Peer, then[0].Peer, t.lastDeath())
 	case len(t.beside) > 0:
 		why = append(why, "there was room "+t.company())
 	default:
 		why = append(why, t.roomThen()+", and nobody entered in between")
 	}
-	for i, enter := range then {
-		if i == most-1 && len(then) > most {
-			why = append(why, t.manyBetween(then[i:]))
-			break
-		}
-		why = append(why, fmt.Sprintf(first+" (%s) %s, %s", enter.Peer, mention(enter), t.ranking(enter), t.stayed(enter)))
-		first = "then %s entered"
-	}
 	known := ""
 	if t.request.past.Blind {
 		known = ", as far as the record shows," // it lacks what was before
 	}
 	text := fmt.Sprintf("%s entered %s because%s %s.", t.enter.Peer, ordinal(t.place), known, strings.Join(why, "; "))
+	text += t.enteredMeanwhile(then, len(inside) > 0)
 	if len(t.between) > 0 && len(t.beside) > 0 {
-		text += " It entered " + t.company() + "."
+		text += fmt.Sprintf(" Peer %s entered %s.", t.enter.Peer, t.company())
 	}
 	if t.request.Waited > 0 {
-		text += fmt.Sprintf(" It had waited for %s with the request of another caller of %s.", length(t.request.Waited), t.enter.Peer)
+		text += fmt.Sprintf(" Peer %s had waited for %s with the request of another of its callers.", t.enter.Peer, length(t.request.Waited))
 	}
 	text += t.itTook() + t.wentAhead() + background
 	if t.request.Hidden {
 		text += " Any wait for the end of a reservation came before this request."
+	}
+	return text
+}
+
+// enteredMeanwhile has two sentences for each entry that came while the request was open: its rank, and
+// its hold. If afterHolder is set, the text has already named a holder, whom the first entry follows.
+func (t *tale) enteredMeanwhile(entries []*node, afterHolder bool) string {
+	text := ""
+	for i, enter := range entries {
+		if i == most-1 && len(entries) > most {
+			return text + t.manyBetween(entries[i:])
+		}
+
+		opening := "Then"
+		if i == 0 && !afterHolder {
+			opening = "Peer"
+		}
+		text += fmt.Sprintf(" %s %s entered %s. It got %s, %s.", opening, enter.Peer, t.ranking(enter), mention(enter), t.stayed(enter))
 	}
 	return text
 }
@@ -151,15 +162,19 @@ func (t *tale) manyBetween(rest []*node) string {
 		}
 	}
 	last := rest[len(rest)-1]
-	return fmt.Sprintf("then others entered %d times, %d of them with an older request, the last one %s (%s), %s",
-		len(rest), older, last.Peer, mention(last), t.until(last))
+	return fmt.Sprintf(" Then others entered %d times, %d of them with an older request. The last was %s, which got %s, %s.",
+		len(rest), older, last.Peer, mention(last), t.stayed(last))
 }
 
 // itTook says what led to the entry since the last hold, death or wait for a
 // clock on the way.
 func (t *tale) itTook() string {
+	subject := "It"
+	if len(t.between) > 0 { // The sentence before may be about another peer.
+		subject = "Peer " + string(t.enter.Peer)
+	}
 	if len(t.parts) == 0 {
-		return " It did not have to wait" + reason(t.enter) + "."
+		return " " + subject + " did not have to wait" + reason(t.enter) + "."
 	}
 	from := 0
 	for i := range t.parts {
@@ -167,7 +182,7 @@ func (t *tale) itTook() string {
 			from = i
 		}
 	}
-	after := "It waited "
+	after := subject + " waited "
 	if p := t.parts[from]; p.Kind == Inside {
 		after = fmt.Sprintf("After %s %s, %s waited ", p.Peer, ended(&p), t.enter.Peer)
 		from++
@@ -243,7 +258,7 @@ func (t *tale) wentAhead() string {
 	if len(ahead) == 0 {
 		return ""
 	}
-	text := " It went ahead of older requests that were open: " + wording.Some(ahead, most)
+	text := " Peer " + string(t.enter.Peer) + " went ahead of older requests that were open: " + wording.Some(ahead, most)
 	if unknown {
 		text += "; it did not know of them"
 	}

@@ -20,7 +20,7 @@ func (s *script) because(t *testing.T, k int) string {
 // TestWentAhead names those alone who still wanted the lock at the entry: not
 // who had given up or died before, but who did so later.
 func TestWentAhead(t *testing.T) {
-	const ahead = "It went ahead of older requests that were open: "
+	const ahead = "Peer c went ahead of older requests that were open: "
 	for name, c := range map[string]struct {
 		before, after trace.Kind // what a does before and after c's entry
 		want          string
