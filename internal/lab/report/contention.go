@@ -110,7 +110,7 @@ func (a *assignment) turn(x told) string {
 	}
 	requests := "The requests had the stamps " + wording.List(stamps) + ". "
 	if hasEqualTimes(served) {
-		requests += "If the times are equal, the names decide which is older. "
+		requests += "At equal times, the name that sorts first counts as older. "
 	}
 
 	algorithm := a.Algorithms(a.calm.algorithm())
@@ -184,7 +184,7 @@ func (r *run) liveness(x told) document.Text {
 	text := say("Peer ", string(x.peer), " asked at ", r.line(x.askedPos, false), " and entered ", roughly(x.waited()),
 		" later, at ", r.line(x.pos, false), ".")
 	if why := r.waitedFor(x.story); why != "" {
-		text = say(text, " Meanwhile ", why, ".")
+		text = say(text, " It waited mainly because ", why, ".")
 	}
 	return text
 }
@@ -194,7 +194,8 @@ func (a *assignment) drawPast(x told, before *past) {
 	r := a.calm
 	part := r.sinceRequest(x.entry)
 	part.Path = x.path
-	caption := fmt.Sprintf("Entry %d of run %d. Each peer has a line, and arrows are messages. ", x.number, r.number)
+	caption := fmt.Sprintf("Entry %d of run %d. Each peer has a line, and arrows are messages. ", x.number, r.number) +
+		"Steps at nearly the same time share a row, which has the time of the first. "
 	if before.whole == nil {
 		a.diagram(r, part, caption+"What led to the entry stands out. Earlier messages are left out.")
 		return

@@ -175,7 +175,7 @@ func TestOrderOfTheContendedEntry(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
 		"ricart-agrawala": "Peer b had to wait for a. The requests had the stamps 3.a and 3.b. " +
-			"If the times are equal, the names decide which is older. The oldest goes first, so a entered, then b.",
+			"At equal times, the name that sorts first counts as older. The oldest goes first, so a entered, then b.",
 		"token-ring": "Peer d had to wait for c. First c entered, then d. In this algorithm, the stamps do not decide the order.",
 	} {
 		if d := discuss(t, recorded(t, name)); !strings.Contains(d.text, want) {

@@ -33,7 +33,8 @@ func (a *assignment) requirements() {
 		say("Sender and receiver log each such message with its Lamport time. The sender adds the reason."),
 		say(a.discussed(), ". The logs are in ", to(a.calm.id("logs"), "the appendix"), "."))
 	a.part("requirements", "The requirements")
-	a.paragraph("The evidence cites the logs in the appendix: ", mono("a:17"), " is line 17 of peer a in the run that is named, and of its file ", mono("a.ndjson"), ".")
+	a.paragraph("The evidence names a run, and cites its logs in the appendix: ", mono("a:17"), " means line 17 of the log of peer a, ",
+		"which is the file ", mono("a.ndjson"), " of that run.")
 	a.add(t)
 	a.paragraph("The peers' service is defined in ", mono(schemaFile), ". A ", mono("Frame"), " carries packets, and an ", mono("Answer"),
 		" acknowledges them. Each message of the algorithm is one ", mono("Packet"), ". This is an excerpt:")

@@ -39,8 +39,8 @@ func ricartAgrawala() *Primer {
 			"answer every request: that is cheap with a few peers, but new requests have to wait while any peer is down.",
 		Safe: "Suppose that two peers are inside at the same time. Then each has replied to the other's request (rule 3). " +
 			"Call the peer with the older request P, and the other Q. If P had received Q's request before asking, P's " +
-			"stamp would be the newer one. So P had already asked, and holds its reply back until it has left (rule 2). " +
-			"Q therefore lacks P's reply while P is inside, which is a contradiction.",
+			"stamp would be the newer one. So P asked before Q's request arrived, and holds its reply back until it " +
+			"has left (rule 2). Q therefore lacks P's reply while P is inside, which is a contradiction.",
 		Live:   stampsGrow + "No waiting peer holds back its reply to the oldest request, and a holder replies when it leaves.",
 		Source: "G. Ricart and A. K. Agrawala, An Optimal Algorithm for Mutual Exclusion in Computer Networks, 1981.",
 		Code:   "algo/ricartagrawala",
