@@ -117,24 +117,56 @@ func refusesCredential(err error) bool {
 	return errors.Is(err, credential.ErrRevoked) || errors.Is(err, credential.ErrForeign)
 }
 
-// doubtTime is enough for a peer to restart.
+// doubtTime is enough for a peer or a proxy to restart.
 const doubtTime = time.Minute
+
+// refusals measures for how long the credential has been refused. The zero value has seen no refusal.
+type refusals struct{ since time.Time }
+
+// add records a refusal, and reports whether the refusals have lasted for doubtTime.
+func (r *refusals) add() (final bool) {
+	if r.since.IsZero() {
+		r.since = time.Now()
+	}
+	return time.Since(r.since) >= doubtTime
+}
 
 // doubt turns a refusal of the credential into ErrNoPeer for a while, if the peer that has accepted it last
 // is silent. A peer that is behind, or too old for a limited credential, refuses just as after a revocation.
+// A foreign certificate counts as silence, because a proxy shows its own until it has its routes.
 // The caller holds c.mu.
 func (c *Client) doubt(failure error) error {
 	own := c.failures[c.accepted]
-	if !refusesCredential(failure) || c.accepted == (target{}) || refusesCredential(own) || errors.Is(own, errNoBetter) {
+	ownPeerAnswers := errors.Is(own, credential.ErrRevoked) || errors.Is(own, errNoBetter)
+	if !refusesCredential(failure) || c.accepted == (target{}) || ownPeerAnswers {
 		return failure
 	}
-	if c.refusedAt.IsZero() {
-		c.refusedAt = time.Now()
-	}
-	if time.Since(c.refusedAt) >= doubtTime {
+
+	if final := c.refusals.add(); final {
 		return failure
 	}
 	return fault.Errorf(ErrNoPeer, "no peer answers at %s, and %s", c.accepted, failure.Error())
+}
+
+// accept records that a peer has accepted the client.
+func (d *directory) accept() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.accepted, d.foreign = true, refusals{}
+}
+
+// doubt is Client.doubt for the calls that need no session. It doubts only a foreign certificate.
+func (d *directory) doubt(failure error) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !errors.Is(failure, credential.ErrForeign) || !d.accepted {
+		return failure
+	}
+
+	if final := d.foreign.add(); final {
+		return failure
+	}
+	return fault.Errorf(ErrNoPeer, "no peer answers: either a proxy is restarting, or %s", failure.Error())
 }
 
 // spare returns an error if the credential was refused and nothing depends on another try. Otherwise

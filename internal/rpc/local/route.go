@@ -192,7 +192,8 @@ func (e statusError) Error() string {
 }
 
 // probing is a call over standard gRPC. If the server does not know the call, a probe finds out
-// whether that is a peer of an earlier release or no server for clients at all.
+// whether that is a peer of an earlier release or no server for clients at all, such as a proxy that
+// has no routes yet.
 type probing struct {
 	connect.ClientStream
 	ctx  context.Context
@@ -202,7 +203,17 @@ type probing struct {
 // Receive implements connect.ClientStream.
 func (p probing) Receive(msg any) error {
 	err := p.ClientStream.Receive(msg)
-	if code, _ := Answer(err); code == connect.CodeUnimplemented && fault.Decode(err).Kind == nil {
+	if err == nil || connect.CodeOf(err) != connect.CodeUnimplemented {
+		return err
+	}
+
+	code, _ := Answer(err)
+	switch isNotFound := code == 0; { // gRPC turns the HTTP status 404 into that code.
+	case isNotFound:
+		if failed := p.wire.probe(p.ctx); failed != nil {
+			return asError(statusError(http.StatusNotFound))
+		}
+	case fault.Decode(err).Kind == nil:
 		_ = p.wire.probe(p.ctx) // It leaves its finding for Explain.
 	}
 	return err

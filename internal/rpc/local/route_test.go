@@ -87,6 +87,37 @@ func TestUnknownCalls(t *testing.T) {
 	}
 }
 
+// A proxy that has no routes yet answers 404 to everything. An older peer does so only for a service
+// that it lacks.
+func TestNotFoundOfProxy(t *testing.T) {
+	for knows, want := range map[string]connect.Code{"": connect.CodeUnavailable, conchv1connect.LocksCloseProcedure: connect.CodeUnimplemented} {
+		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != knows {
+				http.NotFound(w, r)
+				return
+			}
+			w.Header().Set("Content-Type", "application/grpc")
+			w.Header().Set("Grpc-Status", strconv.Itoa(int(connect.CodePermissionDenied)))
+		}))
+		server.Config.Protocols = new(http.Protocols)
+		server.Config.Protocols.SetUnencryptedHTTP2(true)
+		server.Start()
+		t.Cleanup(server.Close)
+		w := must(local.Dial(server.Listener.Addr().String(), nil))
+		t.Cleanup(w.Close)
+
+		c := connect.NewClient(w)
+		_, errCall := conchv1connect.NewRecordsClient(c).ListJobs(t.Context(), new(conchv1.ListJobsRequest))
+		stream := must(conchv1connect.NewVotersClient(c).Change(t.Context(), new(conchv1.ChangeVotersRequest)))
+		_, errStream := stream.Receive()
+		for _, err := range []error{errCall, errStream} {
+			if connect.CodeOf(err) != want || !errors.Is(w.Explain(err), local.ErrNoPeer) {
+				t.Errorf("a server that knows %q: %v, want %s", knows, err, want)
+			}
+		}
+	}
+}
+
 func openSession(t *testing.T, c *connect.Client) {
 	t.Helper()
 	if _, err := conchv1connect.NewLocksClient(c).Open(t.Context(), new(conchv1.OpenRequest)); err != nil {
