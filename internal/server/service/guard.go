@@ -38,6 +38,9 @@ func guard(next http.Handler) http.Handler {
 			writer.Write(w, r, connect.NewError(connect.CodePermissionDenied, err.Error()))
 			return
 		}
+		if streams(r) {
+			w.Header().Set("X-Accel-Buffering", "no") // Otherwise nginx holds the messages back.
+		}
 		if !endless(r) {
 			limitBody(w, r)
 		}
@@ -84,13 +87,18 @@ func origin(r *http.Request) string {
 func lasting(r *http.Request) bool {
 	switch r.URL.Path {
 	case conchv1connect.LocksAcquireProcedure, conchv1connect.LocksRecallProcedure, conchv1connect.LocksTicketProcedure, conchv1connect.LocksResumeProcedure,
-		conchv1connect.LocksBeginProcedure, conchv1connect.LocksFailProcedure, conchv1connect.VotersChangeProcedure,
+		conchv1connect.LocksBeginProcedure, conchv1connect.LocksFailProcedure,
 		conchv1connect.LocksAllowReservationsProcedure, conchv1connect.LocksReserveProcedure,
 		conchv1connect.LocksSetNoteProcedure, conchv1connect.LocksCompleteProcedure, conchv1connect.LocksRememberProcedure:
 		return true
 	}
-	return strings.HasSuffix(r.URL.Path, "/Watch") || strings.HasPrefix(r.URL.Path, "/"+conchv1connect.RecordsName+"/") ||
-		strings.HasPrefix(r.URL.Path, "/"+conchv1connect.MembersName+"/") || endless(r)
+	return streams(r) || strings.HasPrefix(r.URL.Path, "/"+conchv1connect.RecordsName+"/") ||
+		strings.HasPrefix(r.URL.Path, "/"+conchv1connect.MembersName+"/")
+}
+
+// streams reports whether a call is answered with a stream of messages.
+func streams(r *http.Request) bool {
+	return strings.HasSuffix(r.URL.Path, "/Watch") || r.URL.Path == conchv1connect.VotersChangeProcedure || endless(r)
 }
 
 // endless says that a client may go on sending for as long as it likes: tools that
