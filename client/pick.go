@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/client/internal/failover"
+	"github.com/conchlock/conch/internal/rpc/local"
 )
 
 // choice is one run of choose. All callers share it and none can cancel it, so callers with short
@@ -146,10 +147,14 @@ func (d *directory) search(ctx context.Context, targets []target) iter.Seq2[memb
 // summarize returns the refusal of a peer if there is one, and otherwise the errors of all targets.
 func summarize(targets []target, errs map[target]error) error {
 	var all []error
+	advised := false
 	for _, t := range targets {
 		err := errs[t]
 		if err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 			err = fmt.Errorf("%w at %s within %s", ErrNoPeer, t, failover.AttemptTime)
+			if local.IsRemote(t.addr) && !advised {
+				err, advised = fmt.Errorf("%w: %s", err, local.WhySilent), true
+			}
 		} else if !errors.Is(err, ErrNoPeer) {
 			return err
 		}

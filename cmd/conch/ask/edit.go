@@ -133,9 +133,7 @@ func (o *editOptions) mayHaveMoved(err error) bool {
 // lateError says that a peer has not answered within that time.
 type lateError time.Duration
 
-func (e lateError) Error() string {
-	return fmt.Sprintf("no answer within %s: is it stopped?", time.Duration(e))
-}
+func (e lateError) Error() string { return exit.Late(time.Duration(e)) }
 
 // recordsFailed gives the error of a call about records its exit code, which is failure if the peer
 // has refused the call for another reason than its rules.
@@ -148,7 +146,7 @@ func recordsFailed(cmd *cobra.Command, c *client.Client, err error, failure int)
 	}
 	err = exit.Unprefixed(err)
 	if _, late := errors.AsType[lateError](err); late {
-		return exit.With(exit.NoPeer, fmt.Errorf("the peer at %s: %w", c.Addr(), err))
+		return exit.With(exit.NoPeer, exit.AtPeer(c, err))
 	}
 	if errors.Is(err, conch.ErrNotAcquired) {
 		return exit.With(exit.NotAcquired, err)

@@ -25,6 +25,13 @@ const (
 // IsTCP reports whether a single address is HOST:PORT.
 func IsTCP(addr string) bool { return !strings.HasPrefix(addr, UnixPrefix) }
 
+// WhySilent names the causes if a peer on another machine neither answers nor refuses a connection. A VPN
+// with a wrong MTU lets the connection through, but not the TLS handshake.
+const WhySilent = "the peer is down or frozen, a firewall blocks it, or the network drops large packets, so check the MTU"
+
+// IsRemote reports whether a single address may be that of another machine.
+func IsRemote(addr string) bool { return IsTCP(addr) && !IsLoopback(addr) }
+
 // Split returns the addresses in a list, or what is wrong with one of them.
 func Split(list string) (addrs []string, err error) {
 	if secret.In(list) {

@@ -141,9 +141,12 @@ func (w *Wire) dialHTTP2(ctx context.Context, _, _ string) (net.Conn, error) {
 	defer cancel()
 	defer time.AfterFunc(upgradeTime, cancel).Stop()
 	conn, err := w.dial(ctx, "h2")
-	if err != nil && ctx.Err() != nil {
+	switch late := err != nil && ctx.Err() != nil; {
+	case late && IsRemote(w.addr):
+		return nil, unsent{errors.New("no connection was made in time: " + WhySilent)}
+	case late:
 		return nil, unsent{errors.New("no connection was made in time")}
-	} else if err != nil {
+	case err != nil:
 		return nil, err
 	}
 	return Owned{conn, context.AfterFunc(w.open, func() { _ = conn.Close() })}, nil
