@@ -17,3 +17,13 @@ func Learn(c *Client, addrs ...string) bool { return c.peers.learn(addrs) }
 
 // EnvOf returns what a client runs on.
 func EnvOf(c *Client) env.Client { return c.peers.on }
+
+// Moves returns how often the client has begun to resume the holds that it has now.
+func Moves(c *Client) (n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, h := range c.holds {
+		n += h.leg.move
+	}
+	return n
+}

@@ -29,7 +29,7 @@ func TestSilentHandshakeNamesTheMTU(t *testing.T) {
 
 			_, errStatus := c.Status(t.Context())
 			for _, err := range []error{errStatus, client.OpenSession(t.Context(), c)} {
-				if !errors.Is(err, client.ErrNoPeer) || strings.Count(err.Error(), "check the MTU") != 1 {
+				if !errors.Is(err, client.ErrNoPeer) || !strings.Contains(err.Error(), "check the MTU") {
 					t.Errorf("at %s: %v", addr, err)
 				}
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
 )
 
@@ -58,6 +59,23 @@ func TestUnheardUnlock(t *testing.T) {
 		<-time.After(time.Second)
 		if locks := cluster.Peer("a").Status().Locks; err != nil || len(locks) > 0 {
 			t.Errorf("Do returns %v, and the peer has %+v", err, locks)
+		}
+	})
+}
+
+// A peer that stops lets all holds go. Resuming them there would cost the time that they need to move.
+func TestNoResumeAtStoppingPeer(t *testing.T) {
+	inNetwork(t, "a stops", func(t *testing.T, n *network) {
+		c := n.client("a,b", client.Config{Eager: true})
+		holds := []*conch.Hold{must(c.Mutex("x").Lock(t.Context())), must(c.RWMutex("y").RLock(t.Context()))}
+		<-time.After(time.Second)
+
+		n.Stop("a")
+		for _, hold := range holds {
+			lasts(t, hold)
+		}
+		if got := client.Moves(c); got != len(holds) {
+			t.Errorf("%d holds have made %d moves", len(holds), got)
 		}
 	})
 }

@@ -53,7 +53,7 @@ const (
 	Answered  EventKind = "answered"  // A Dial or KeepAlive has reached its session: Call, Term, Grace, Serves, Leases, Over.
 	Failed    EventKind = "failed"    // A Dial or KeepAlive has failed: Call.
 	Prompt    EventKind = "prompt"    // A keep-alive is needed now, for example because a call has failed: Session.
-	Stopping  EventKind = "stopping"  // The session takes no new requests: Session.
+	Stopping  EventKind = "stopping"  // The session takes no new requests. It comes before the Answered of the answer that says so: Session.
 	Ended     EventKind = "ended"     // The peer no longer has the session: Session.
 
 	Requested  EventKind = "requested"  // A request for a lock begins: Session.

@@ -261,9 +261,10 @@ func (s *sim) answer(a Action) {
 		e.Leases[id] = at.carries[id]
 	}
 	s.soon(func() {
-		if s.step(e); c == stopping {
+		if c == stopping {
 			s.step(Event{Kind: Stopping, Session: a.Session})
 		}
+		s.step(e)
 	})
 }
 
