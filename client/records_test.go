@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/testkit/system"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
 // olderPeer returns a client of a server that answers every call with a handler.
@@ -37,8 +38,23 @@ func olderPeer(t *testing.T, handler http.Handler) *client.Client {
 // A peer without the calls for records is there all the same, and the error says what it lacks.
 func TestRecordsOfAnOlderPeer(t *testing.T) {
 	t.Parallel()
-	c := olderPeer(t, http.NotFoundHandler())
+	calls := http.NewServeMux()
+	calls.HandleFunc(conchv1connect.LocksCloseProcedure, func(w http.ResponseWriter, _ *http.Request) { // Every release has it.
+		w.Header().Set("Content-Type", "application/grpc")
+		_, _ = w.Write(make([]byte, 5)) // an empty message
+		w.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
+	})
+	c := olderPeer(t, calls)
 	if _, err := c.Jobs(t.Context(), ""); !errors.Is(err, conch.ErrNotesUnsupported) || errors.Is(err, client.ErrNoPeer) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// A server that knows no call at all is no older peer. It may be a proxy that has no routes yet.
+func TestRecordsAtProxyWithoutRoutes(t *testing.T) {
+	t.Parallel()
+	c := olderPeer(t, http.NotFoundHandler())
+	if _, err := c.Jobs(t.Context(), ""); errors.Is(err, conch.ErrNotesUnsupported) || !errors.Is(err, client.ErrNoPeer) {
 		t.Errorf("got %v", err)
 	}
 }

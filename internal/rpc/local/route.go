@@ -184,11 +184,11 @@ func ask(conn net.Conn, in *bufio.Reader, host string) error {
 	return statusError(answer.StatusCode)
 }
 
-// statusError is an HTTP status with which no peer answers the request for the upgrade.
+// statusError is an HTTP status with which no peer answers the request for the upgrade, or a probe.
 type statusError int
 
 func (e statusError) Error() string {
-	return fmt.Sprintf("the answer to the first request has HTTP status %d", int(e))
+	return fmt.Sprintf("it answers with HTTP status %d", int(e))
 }
 
 // probing is a call over standard gRPC. If the server does not know the call, a probe finds out
