@@ -70,7 +70,7 @@ func refuseBesideWaiter(interval Time) Time {
 		}
 		return actions
 	}
-	step(0, Event{Kind: Opened, Call: 1, TTL: 3 * defaultTerm, Term: defaultTerm, Serves: true})
+	step(0, Event{Kind: Opened, Call: 1, TTL: time.Hour, Term: defaultTerm, Serves: true})
 	step(0, Event{Kind: Requested, Session: 1})
 	for now := Time(0); now < 10*spareTime; now += interval {
 		if slices.ContainsFunc(step(now, Event{Kind: Overloaded, Session: 1}), func(a Action) bool { return a.Kind == Dial }) {

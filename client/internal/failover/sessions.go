@@ -23,7 +23,7 @@ type session struct {
 	brought, broughtUntil Time
 
 	serves   bool
-	broken   bool // A keep-alive has failed, so the session needs a new connection.
+	broken   bool // A keep-alive has failed, or none was sent for a whole TTL, so the session needs a new connection.
 	stopping bool
 	ended    bool
 	watched  bool
@@ -89,7 +89,8 @@ func (m *Machine) countRequest(e Event) (replan bool) {
 	default:
 		if s.requests++; s.requests == 1 {
 			s.requested = m.now
-			return s.grace > 0 && len(m.holds) == 0 // Holds bring a new plan soon enough.
+			// Holds bring a new plan soon enough, unless the timers have stood still, too.
+			return s.grace > 0 && len(m.holds) == 0 || m.wasFrozen(s)
 		}
 	}
 	return false
@@ -176,6 +177,10 @@ func (m *Machine) failed(call int) {
 	}
 }
 
+// wasFrozen reports whether the session has sent no keep-alive for its whole TTL, as after a freeze
+// of the program or a suspend of its machine.
+func (m *Machine) wasFrozen(s *session) bool { return m.now > s.sent+s.ttl }
+
 // silent reports whether the session's connection has failed or owes an answer.
 func (m *Machine) silent(s *session) bool {
 	return s.broken || s.call != 0 && m.reached(s.sent+s.wait+m.stagger())
@@ -220,6 +225,10 @@ func (m *Machine) planSessions() {
 	})
 	for _, s := range m.sessions {
 		if s.call != 0 || s.broken || s.ended {
+			continue
+		}
+		if m.wasFrozen(s) { // A NAT may have forgotten the connection.
+			s.broken = true
 			continue
 		}
 		if due, wait := m.nextKeepAlive(s); m.reached(max(due, s.sent+minInterval)) {

@@ -399,6 +399,9 @@ func simulate(t *testing.T, seed uint64) []byte {
 		}
 	}
 	s.failOnce(peers)
+	if seed%4 == 0 {
+		s.freeze(peers)
+	}
 	if seed%4 == 2 {
 		s.moveInCrowd(peers)
 	}
@@ -406,6 +409,28 @@ func simulate(t *testing.T, seed uint64) []byte {
 		s.leaveOverloaded(peers)
 	}
 	return s.record
+}
+
+// freeze stops an idle program between two keep-alives. Meanwhile its session ends, and a NAT forgets
+// its connection. The next request must not wait for a keep-alive to be overdue.
+func (s *sim) freeze(peers []*simPeer) {
+	s.start(peers, 0)
+	for s.machine.current.call != 0 {
+		s.run(s.term / 50)
+	}
+
+	frozen, at := 4*s.term, s.sessions[s.current]
+	at.gone = true
+	at.peer.epoch++
+	s.now += frozen
+	for i := range s.timers {
+		s.timers[i].at += frozen
+	}
+
+	s.step(Event{Kind: Requested, Session: s.current}) // It comes before the tick, since timers have stood still.
+	if s.run(s.term / 5); !s.served() {
+		s.Fatalf("at %s, the client still relies on the connection that it had before the freeze", s.now)
+	}
 }
 
 // moveInCrowd crashes a peer with many clients, while the next one hangs and the third is healthy.

@@ -120,7 +120,7 @@ class Machine:
         if e.kind == "settled" or s.requests > 1:
             return False
         s.requested = self._now
-        return s.grace > 0 and not self._holds
+        return s.grace > 0 and not self._holds or s.was_frozen(self._now)
 
     def _retire(self, s: Session) -> None:
         if s is self._current:
@@ -208,6 +208,9 @@ class Machine:
                 self._do(Action("close", session=self._sessions.pop(s.id).id))
         for s in self._sessions.values():
             if s.call or s.broken or s.ended:
+                continue
+            if s.was_frozen(self._now):  # A NAT may have forgotten the connection.
+                s.broken = True
                 continue
             due, wait = self._next_keep_alive(s)
             if self._reached(max(due, s.sent + _MIN_INTERVAL)):

@@ -38,6 +38,10 @@ class Session:
     requests: int = 0  # So many requests for locks wait.
     requested: int = 0  # The session has had requests since then.
 
+    def was_frozen(self, now: int) -> bool:
+        """Report whether no keep-alive was sent for a whole TTL, as after a freeze or a suspend."""
+        return now > self.sent + self.ttl
+
 
 @dataclass(eq=False)
 class Hold:
