@@ -81,12 +81,27 @@ func TestInstall(t *testing.T) {
 	if page, err = os.ReadFile("../../docs/go.md"); err != nil {
 		t.Fatal(err)
 	}
-	run(mine, strings.Fields(regexp.MustCompile(`(?m)^go get .*`).FindString(string(page)))...)
-	run(mine, "go", "list", "-deps", modulePath+"/conchtest", modulePath+"/serve") // That page imports these, too.
+	run(mine, strings.Fields(goGet.FindString(string(page)))...)
 	if out := run(mine, "go", "run", "."); !strings.Contains(out, "nobody else is inside") {
 		t.Errorf("the README's program says\n%s", out)
 	}
+	run(mine, "go", "list", "-mod=mod", "-deps", modulePath+"/conchtest", modulePath+"/serve") // That page imports these, too.
 }
+
+// The manual's go get adds no module that a client does not need.
+func TestManualGetsOnlyTheClient(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/go.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := string(goGet.Find(page)), "go get "+modulePath+"/client"; got != want {
+		t.Errorf("the manual says %q, want %q", got, want)
+	}
+}
+
+// goGet finds the command that adds the library to a module.
+var goGet = regexp.MustCompile(`(?m)^go get .*`)
 
 // writeProxy makes a module proxy that has this module, as it is here.
 func writeProxy(t *testing.T, dir string) {
