@@ -10,6 +10,7 @@ from proxy import lose_answer, lose_call
 
 import conch
 from conch import _http
+from conch._tenure import Tenure
 
 pytestmark = pytest.mark.transports("frames", "http")
 
@@ -68,6 +69,25 @@ def test_a_short_ttl_gets_its_ticket_when_the_peer_stops(new_cluster, new_proxy,
     assert not proxy.seen("Ticket")
     cluster.signal("a", signal.SIGTERM)
     until(lambda: carrier(cluster, "x", "b") == "b")
+    hold.release()
+
+
+def test_no_hold_is_resumed_at_a_peer_that_stops(new_cluster, connect, monkeypatch):
+    cluster = new_cluster("abc", "--ttl", "15s")
+    client = connect([cluster.addr["a"], cluster.addr["b"]], eager=True)
+    hold, first = client.lock("x"), client.session
+    outlasts_its_lease(hold)
+
+    moves, move_to = [], Tenure.move_to
+
+    def record(tenure, session, move):
+        moves.append(session.id)
+        move_to(tenure, session, move)
+
+    monkeypatch.setattr(Tenure, "move_to", record)
+    cluster.signal("a", signal.SIGTERM)
+    until(lambda: carrier(cluster, "x", "b") == "b")
+    assert moves and first not in moves
     hold.release()
 
 

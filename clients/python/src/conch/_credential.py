@@ -164,7 +164,11 @@ def has_tcp(addrs: list[str]) -> bool:
 
 
 class Refused(Denied):
-    """A peer and the credential do not fit, and never will."""
+    """A peer and the credential do not fit."""
+
+
+class Foreign(Refused):
+    """The certificate is not from the credential's CA. It is another cluster's, or a proxy's."""
 
 
 def refusal(addr: str, error: object) -> Refused | None:
@@ -172,7 +176,7 @@ def refusal(addr: str, error: object) -> Refused | None:
     if isinstance(error, ssl.SSLCertVerificationError):
         if error.verify_code in (_NOT_YET_VALID, _EXPIRED):
             return None
-        return Refused(
+        return Foreign(
             f"the peer at {addr} is not of the cluster that issued this credential, or that "
             "cluster has replaced its CA; check the address, or get a new credential with "
             + _MAKE_ONE

@@ -24,7 +24,7 @@ class Outage:
     def add_round(self, failures: Collection[ConchError], why: str) -> None:
         """Take the failures of a round of the search. Warn if the user is locked out."""
         forbidden = failures and all(isinstance(error, Forbidden) for error in failures)
-        self._why, self._lockouts = why or self._why, self._lockouts + 1 if forbidden else 0
+        self._why, self._lockouts = why, self._lockouts + 1 if forbidden else 0
         if self._lockouts == _LOCKOUT_ROUNDS:
             self._warned = True
             self._log.warn(why)

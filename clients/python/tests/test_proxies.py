@@ -1,0 +1,130 @@
+"""Proxies that restart, and networks that let only small packets through."""
+
+import contextlib
+import socket
+import ssl
+
+import pytest
+from peers import LONG, until
+from test_credentials import founded
+
+import conch
+from conch import _address, _client, _http, _loop
+
+NO_ROUTE = 404, b"404 page not found"
+
+
+@pytest.mark.transports("frames", "http")
+def test_a_watch_outlasts_a_proxy_without_routes(one, connect, monkeypatch, background, name):
+    post, unrouted, refused = _http.Connection.post, [True], []
+
+    async def through_proxy(connection, path, *args):
+        status = await post(connection, "/no/route" if unrouted else path, *args)
+        refused.extend([path] if unrouted else [])
+        return status
+
+    def first_leader():
+        return next(leader for leader in client.watch_leader(name) if leader)
+
+    client = connect(one.addr)
+    monkeypatch.setattr(_http.Connection, "post", through_proxy)
+    watching = background(first_leader)
+    until(lambda: watching.done() or refused.count("/conch.v1.Views/Watch") > 1)
+    unrouted.clear()
+    with one.lock(name) as hold:
+        assert watching.result(LONG).token == hold.token
+
+
+def test_only_a_server_that_knows_some_call_is_an_older_peer(proxy, connect, name):
+    client = connect(proxy.addr)
+    proxy.rules["Get"] = lambda call: NO_ROUTE
+    with pytest.raises(conch.ConchError, match="older version"):
+        client.leader(name)
+
+    proxy.rules["Close"] = lambda call: NO_ROUTE
+    with pytest.raises(conch.NoPeer, match="HTTP status 404"):
+        client.leader(name)
+    proxy.rules.clear()
+
+
+class Passthrough:
+    """Stands for a proxy that passes TLS through. Without routes, it shows its own certificate."""
+
+    def __init__(self, monkeypatch):
+        self.has_routes, self.refusals, self._connections = True, 0, []
+        real = _http.Connection.open
+
+        async def connect(target, *args):
+            if target.addr.startswith("unix:"):
+                return await real(target, *args)
+            if not self.has_routes:
+                self.refusals += 1
+                error = ssl.SSLCertVerificationError("self-signed certificate")
+                error.verify_code = 18
+                raise error
+            self._connections.append(await real(target, *args))
+            return self._connections[-1]
+
+        monkeypatch.setattr(_http.Connection, "open", connect)
+
+    def restart(self):
+        self.has_routes = False
+        for connection in self._connections:
+            _loop.post(connection.close)
+
+
+@pytest.fixture(scope="module")
+def invited(binary):
+    with founded(binary, "a") as cluster:
+        yield cluster, cluster.invite("--client", "shop")
+
+
+@pytest.mark.transports("frames", "http")
+def test_waits_outlast_a_foreign_certificate(invited, connect, monkeypatch, background, name):
+    cluster, credential = invited
+    blocker = connect(cluster.addr["a"]).lock(name)
+    proxy = Passthrough(monkeypatch)
+    client = connect(credential=credential)
+    leaders = client.watch_leader(name)
+    assert next(leaders).token == blocker.token
+    waiter = background(client.lock, name)
+    cluster.await_waiters(name, 1)
+
+    proxy.restart()
+    until(lambda: waiter.done() or proxy.refusals > 4)
+    with pytest.raises(conch.Denied, match="not of the cluster"):  # A new client has no doubt.
+        conch.Conch(credential=credential)
+
+    proxy.has_routes = True
+    blocker.release()
+    with waiter.result(LONG) as hold:
+        assert any(leader and leader.token == hold.token for leader in leaders)
+
+
+def test_a_foreign_certificate_that_stays_is_final(invited, connect, monkeypatch, name):
+    proxy = Passthrough(monkeypatch)
+    client = connect(credential=invited[1], eager=True)
+    hold = client.lock(name)
+    before = hold.end_ns
+    until(lambda: hold.end_ns > before + 10**9)  # By now it has a ticket.
+
+    proxy.restart()
+    with pytest.raises(conch.Lost, match="not of the cluster"):
+        until(hold.check)
+    with pytest.raises(conch.NoPeer, match="not of the cluster"):
+        client.leader(name)
+
+    monkeypatch.setattr(_client, "_DOUBT_TIME", 0)
+    with pytest.raises(conch.Denied, match="not of the cluster"):
+        client.lock(name, LONG)
+
+
+@pytest.mark.parametrize("is_remote", [False, True])
+def test_a_silent_handshake_with_another_machine_names_the_mtu(invited, monkeypatch, is_remote):
+    monkeypatch.setattr(_address, "is_remote", lambda addr: is_remote)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        addr = f"127.0.0.1:{silent.getsockname()[1]}"
+        client = conch.Conch(addr, credential=invited[1], lazy=True)
+        with contextlib.closing(client), pytest.raises(conch.NoPeer) as caught:
+            client.lock("x", 0.1)
+    assert ("check the MTU" in str(caught.value)) == is_remote
