@@ -313,6 +313,8 @@ func (m *mover) apply(ctx context.Context, asker *Member, own, at algo.Member) e
 		return r.Refusal
 	case r.Refusal != nil: // The recorded address may come back, or an earlier request may have succeeded.
 		return obstacle(r.Refusal.Text)
+	case r.Copying && m.oldCopy:
+		return awaitRecords(at, r)
 	case r.Later != "":
 		return obstacle(fmt.Sprintf("%s: %s", at.Addr, r.Later))
 	}

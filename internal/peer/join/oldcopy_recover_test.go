@@ -1,7 +1,9 @@
 package join_test
 
 import (
+	"bytes"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -82,13 +84,42 @@ func TestOldCopiesOfTwoVotersAtOnce(t *testing.T) {
 			t.Errorf("the plan finds a majority: %+v", plan)
 		}
 		must(w.try(conch.Config{Name: "a", Dir: dirs["a"]}))
-		w.wantWait(conch.Config{Name: "b", Dir: b}) // The new cluster does not replace its records.
+		// The new cluster does not replace the records of b, and a second recovery is no way out.
+		w.wantWait(conch.Config{Name: "b", Dir: b}, "a majority on another machine", "join again with an invitation")
 		w.start(w.invite("a", conch.Invite{Reusable: true}), "b", "c")
 		w.wantWhole()
 		w.wantNote("c", "after")
 		if after := w.token("c"); after <= before {
 			t.Errorf("token %d follows %d", after, before)
 		}
+	})
+}
+
+// Only b and the copy of c have the note, and the disk of b damages it. Then b waits for the records
+// of c, and c for its admission, although a and b are a majority.
+func TestOldCopyBesideADamagedVoter(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		dirs := w.onDirectories(false, "a", "b", "c")
+		w.stop("a")
+		w.setNote("b", "newest")
+		old := conch.Config{Name: "c", Dir: w.copyDir("c", dirs["c"])}
+		w.crash("c")
+		w.exposeDir("c", old.Dir)
+
+		w.stop("b")
+		file := filepath.Join(dirs["b"], state.File)
+		must(0, os.WriteFile(file, bytes.ReplaceAll(must(os.ReadFile(file)), []byte("newest"), []byte("broken")), 0o600))
+		for _, name := range []string{"a", "b"} {
+			must(w.try(conch.Config{Name: name, Dir: dirs[name]}))
+		}
+		w.wantWait(old, "copy their records")
+
+		w.stop("a", "b")
+		if plan := recoverAt(dirs["a"], dirs["b"], old.Dir); plan.HasMajority() {
+			t.Errorf("the plan finds a majority: %+v", plan)
+		}
+		must(w.try(conch.Config{Name: "a", Dir: dirs["a"]}))
+		w.wantNote("a", "newest")
 	})
 }
 

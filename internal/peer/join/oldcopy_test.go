@@ -313,6 +313,27 @@ func TestOldCopiesOfAllVotersInTurn(t *testing.T) {
 	})
 }
 
+// All voters get new keys while the marked spare is off, so the spare trusts nobody in a healthy cluster.
+func TestOldCopyThatKnowsNoKey(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.three()
+		w.start(w.invite("a", conch.Invite{}), "d")
+		w.snapshot("d")()
+		w.expose("d")
+		for _, name := range []string{"a", "b", "c"} {
+			w.snapshot(name)()
+			w.expose(name)
+			w.start("", name)
+			w.wantWhole()
+		}
+		w.wantWait(conch.Config{Name: "d"}, "a majority on another machine", "join again with an invitation")
+
+		w.Wipe("d")
+		w.start(w.invite("a", conch.Invite{}), "d")
+		lock(t, w.peers["d"])
+	})
+}
+
 func TestOldCopyIsRemovedWhileItWaits(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.three()

@@ -30,9 +30,13 @@ type Plan struct {
 	Undecided uint64          // a version that a directory has accepted and none knows to be in force, or 0
 }
 
-// HasMajority reports whether the survivors that may still vote are a majority of the voters.
+// HasMajority reports whether the survivors that may still vote are a majority of the voters. Beside an
+// old copy, a voter with damaged records does not count either, because the two may wait for each other.
 func (p *Plan) HasMajority() bool {
-	voting := slices.DeleteFunc(slices.Clone(p.Survivors), func(name algo.PeerName) bool { return slices.Contains(p.OldCopies, name) })
+	voting := slices.DeleteFunc(slices.Clone(p.Survivors), func(name algo.PeerName) bool {
+		damaged := slices.ContainsFunc(p.Damaged, func(c Contents) bool { return c.Name == name })
+		return slices.Contains(p.OldCopies, name) || damaged && len(p.OldCopies) > 0
+	})
 	return 2*len(voting) > len(p.Survivors)+len(p.Lost)
 }
 
