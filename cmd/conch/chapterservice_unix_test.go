@@ -163,7 +163,7 @@ func keepConsoles(t *testing.T, page string, least int, shell func(string) strin
 	keep(t, page, got)
 }
 
-// Commands in docs/troubleshooting.md, too.
+// Commands in docs/repair/cluster.md, too.
 func TestChaptersSeeing(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -173,7 +173,7 @@ func TestChaptersSeeing(t *testing.T) {
 	addr := "unix:" + filepath.Join(dir, "conch.sock")
 	conchtest.Start(t, addr, "init", "--local", "--name", "web1", "--dir", dir)
 	conchtest.Wait(t, "the peer", func() bool { return conchtest.Start(t, addr, "status").Wait() == exit.OK })
-	keepConsoles(t, "../../docs/troubleshooting.md", 3, shellWithConch(t, "CONCH_ADDR="+addr))
+	keepConsoles(t, "../../docs/repair/cluster.md", 3, shellWithConch(t, "CONCH_ADDR="+addr))
 }
 
 // And in docs/jobs.md, docs/schedulers.md and docs/leaders.md.

@@ -45,7 +45,7 @@ func (v *verdict) mark() error {
 		return nil
 	}
 	if err := v.kept.MarkOldCopy(); err != nil {
-		return fmt.Errorf("%w: %w. Do not start the peer with it, or a job can run twice: repair the disk, and see docs/disks.md", state.ErrUnmarked, err)
+		return fmt.Errorf("%w: %w. Do not start the peer with it, or a job can run twice: repair the disk, and see docs/repair/disks.md", state.ErrUnmarked, err)
 	}
 	v.marked = true
 	return nil

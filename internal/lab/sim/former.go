@@ -76,7 +76,7 @@ func (n *Network) retire(i int, wiped, crashed bool) {
 
 // bindsNobody reports whether a former incarnation can be forgotten. One without witnesses
 // can: no algorithm could tell its cluster from a new one, which starts at once unless it
-// is open (docs/failures.md, "Restarts").
+// is open (docs/reference/failures.md, "Restarts").
 func (n *Network) bindsNobody(f former) bool {
 	if f.witnesses == 0 && !n.Open {
 		return true

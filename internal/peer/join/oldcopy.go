@@ -16,7 +16,7 @@ import (
 // until then: if the other voters never become a majority, a recovery may find the newest ones here.
 
 // recoverAll is the way out if the other voters can never admit an old copy.
-const recoverAll = "stop all peers, and run conch voters recover with the directories of all voters. See docs/disks.md"
+const recoverAll = "stop all peers, and run conch voters recover with the directories of all voters. See docs/repair/disks.md"
 
 // stay is round for a member that keeps its address.
 func (m *mover) stay(ctx context.Context, own algo.Member) error {
