@@ -148,7 +148,7 @@ func TestBlip(t *testing.T) {
 	}
 }
 
-// These are the outages that docs/operations.md lists.
+// These are the outages that docs/reference/failures.md lists.
 func TestLongerOutages(t *testing.T) {
 	longtest.Skip(t)
 	for _, lease := range []time.Duration{ttl, 2 * ttl, 6 * ttl} {

@@ -24,7 +24,8 @@ prints() {
 
 # block MARK prints the code block that follows the comment <!-- MARK --> in the manual.
 block() {
-	local pages=("$root"/docs/*.md)
+	local pages
+	mapfile -t pages < <(find "$root/docs" -name '*.md' | sort)
 	[ ! -e "$root/packaging/README.md" ] || pages+=("$root/packaging/README.md") # Some earlier releases have blocks there.
 	awk -v mark="<!-- $1 -->" '$0 == mark { fences = 2; next }
 		fences && /^```/ { fences--; next }

@@ -163,7 +163,7 @@ func keepConsoles(t *testing.T, page string, least int, shell func(string) strin
 	keep(t, page, got)
 }
 
-// Commands in docs/repair/cluster.md, too.
+// Commands in docs/repair/jobs.md, too.
 func TestChaptersSeeing(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -173,10 +173,10 @@ func TestChaptersSeeing(t *testing.T) {
 	addr := "unix:" + filepath.Join(dir, "conch.sock")
 	conchtest.Start(t, addr, "init", "--local", "--name", "web1", "--dir", dir)
 	conchtest.Wait(t, "the peer", func() bool { return conchtest.Start(t, addr, "status").Wait() == exit.OK })
-	keepConsoles(t, "../../docs/repair/cluster.md", 3, shellWithConch(t, "CONCH_ADDR="+addr))
+	keepConsoles(t, "../../docs/repair/jobs.md", 3, shellWithConch(t, "CONCH_ADDR="+addr))
 }
 
-// And in docs/jobs.md, docs/schedulers.md and docs/leaders.md.
+// And in docs/jobs.md, docs/reference/schedules.md and docs/leaders.md.
 func TestChaptersJobs(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -185,7 +185,7 @@ func TestChaptersJobs(t *testing.T) {
 	shell := shellAtB(t)
 	shell("cd ../..")
 	keepConsoles(t, "../../docs/jobs.md", 2, shell)
-	keepConsoles(t, "../../docs/schedulers.md", 1, shell)
+	keepConsoles(t, "../../docs/reference/schedules.md", 1, shell)
 	keepConsoles(t, "../../docs/leaders.md", 1, shell)
 }
 

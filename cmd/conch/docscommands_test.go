@@ -21,7 +21,7 @@ func TestDocsCommands(t *testing.T) {
 	t.Parallel()
 	root := os.DirFS("../..")
 	pages := []string{"README.md", "CONTRIBUTING.md", "packaging/README.md"}
-	for _, pattern := range []string{"docs/*.md", "docs/*/README.md", "docs/internals/[a-z]*.md"} {
+	for _, pattern := range []string{"docs/*.md", "docs/repair/*.md", "docs/reference/*.md", "docs/*/README.md", "docs/internals/[a-z]*.md"} {
 		matches, err := fs.Glob(root, pattern)
 		if err != nil {
 			t.Fatal(err)

@@ -143,7 +143,7 @@ func TestLaptopIsToldTheFlagsForSerf(t *testing.T) {
 
 func TestLaptopRunsThreeReplicas(t *testing.T) {
 	m := newLaptop(t)
-	lines := commandsUnder(t, "docs/go.md", "Three replicas on one laptop", 6)
+	lines := commandsUnder(t, "docs/embed.md", "Three replicas on one laptop", 6)
 	build := exec.Command("go", "build", "-C", "../..", "-o", m.home(), strings.TrimPrefix(lines[0], "go build "))
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

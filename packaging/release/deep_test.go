@@ -73,7 +73,7 @@ func manualSteps(t *testing.T, source string) map[string]string {
 		"manual/voters": read(t, source, "docs/without-init.md"),
 	}
 	marked := regexp.MustCompile("(?s)<!-- machine: (\\w+) -->\n```\\w*\n(.*?)```")
-	for _, page := range []string{"tutorial", "deploy", "security", "without-init", "certificates"} {
+	for _, page := range []string{"tutorial", "deploy", "upgrade", "security", "without-init", "certificates"} {
 		for _, block := range marked.FindAllStringSubmatch(read(t, source, "docs/"+page+".md"), -1) {
 			steps["manual/"+block[1]] = block[2]
 		}

@@ -23,7 +23,7 @@ import (
 func TestHourlyStartsRunOnceADay(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/schedulers.md")
+	page, err := os.ReadFile("../../../docs/reference/schedules.md")
 	recipe := regexp.MustCompile(`(?m)^0 \* \* \* \*  conch lock report (.*) -- `).FindSubmatch(page)
 	if recipe == nil {
 		t.Fatalf("the manual has no recipe: %v", err)

@@ -229,7 +229,7 @@ func TestAdminBadUsage(t *testing.T) {
 	}
 }
 
-// docs/metrics.md names what a peer's /metrics has, with its labels, and nothing
+// docs/reference/metrics.md names what a peer's /metrics has, with its labels, and nothing
 // else; alerts and dashboard ask only for that; and Prometheus's own linter finds nothing wrong with it.
 func TestMetricsAreDocumented(t *testing.T) {
 	t.Parallel()
@@ -257,13 +257,13 @@ func TestMetricsAreDocumented(t *testing.T) {
 	if err != nil || len(problems) > 0 {
 		t.Errorf("the linter says %v, %v", problems, err)
 	}
-	text, err := os.ReadFile("../../../docs/metrics.md")
+	text, err := os.ReadFile("../../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, series := range regexp.MustCompile(`\bconch_\w+`).FindAllString(string(text), -1) {
 		if !strings.Contains(body, "\n"+series) && !strings.Contains(body, "# TYPE "+series+" ") {
-			t.Errorf("docs/metrics.md asks for %s, which a peer does not have", series)
+			t.Errorf("docs/reference/metrics.md asks for %s, which a peer does not have", series)
 		}
 	}
 	for _, name := range []string{"alerts.yaml", "alerts_test.yaml", "dashboard.json"} {
@@ -272,12 +272,12 @@ func TestMetricsAreDocumented(t *testing.T) {
 	exposed, described := exposedMetrics(body), describedMetrics(t, string(text))
 	for name, labels := range exposed {
 		if described[name] != labels {
-			t.Errorf("docs/metrics.md has %s{%s}, a peer %s{%s}", name, described[name], name, labels)
+			t.Errorf("docs/reference/metrics.md has %s{%s}, a peer %s{%s}", name, described[name], name, labels)
 		}
 		delete(described, name)
 	}
 	for name := range described {
-		t.Errorf("docs/metrics.md has %s, and /metrics has not", name)
+		t.Errorf("docs/reference/metrics.md has %s, and /metrics has not", name)
 	}
 	for _, other := range []string{"\ngo_goroutines ", "\nprocess_cpu_seconds_total "} {
 		if !strings.Contains(body, other) {
