@@ -176,7 +176,7 @@ compare() {
 	echo "$same facts are the same"
 
 	# The first cells of the manual's table, without their links.
-	table=$(sed -n '/^#* Differences from cron$/,/^#/ s/^| \([^|]*\) |.*/\1/p' "$root/docs/jobs.md" | sed 's/\[\(.*\)\](.*)/\1/')
+	table=$(sed -n '/^#* Differences from cron$/,/^#/ s/^| \([^|]*\) |.*/\1/p' "$root/docs/reference/crontab.md" | sed 's/\[\(.*\)\](.*)/\1/')
 	while IFS=';' read -r names row rest; do
 		number=$((number + 1))
 		echo "$names differs: $row"
