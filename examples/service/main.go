@@ -6,7 +6,7 @@
 //	conch invite --new-cluster 10.0.0.1 10.0.0.2 10.0.0.3 >invitation
 //	service --invitation-file invitation --dir /var/lib/service/conch --http :8080
 //
-// The page docs/go.md runs three instances on one machine.
+// The page docs/embed.md runs three instances on one machine.
 package main
 
 import (
