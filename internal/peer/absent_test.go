@@ -72,6 +72,32 @@ func TestJobsWaitOnlyForVotersThatAreNeeded(t *testing.T) {
 	})
 }
 
+// A spare has no memos of its own, so the voter that answers has to show that the list is short.
+func TestSpareWaitsOnceForHungVoters(t *testing.T) {
+	invited(t, quick(), "bcd", func(f *fleet) {
+		work := func(context.Context, conch.Token) error { return nil }
+		if err := f.peers["a"].Mutex("backup").Do(f.t.Context(), work, conch.Once("k")); err != nil {
+			f.t.Fatal(err)
+		}
+		pass(time.Second) // Do waits only for a majority, which need not include a.
+
+		cluster := env.Open(f.peers["d"]).Records
+		remote := cluster.Remote
+		cluster.Remote = func(name algo.PeerName) records.Store {
+			if name == "a" {
+				return remote(name)
+			}
+			return slowStore{remote(name), time.Hour}
+		}
+
+		began := time.Now()
+		list := must(f.peers["d"].Jobs(f.t.Context(), "backup"))
+		if took := time.Since(began); !list.Stale || len(list.Jobs) != 1 || took > 4*time.Second {
+			f.t.Errorf("the list takes %s: %+v", took, list)
+		}
+	})
+}
+
 // Smaller pages cannot help voters that do not even send a short list, so they get no second try.
 func TestShortListWaitsOnceForHungVoters(t *testing.T) {
 	invited(t, quick(), "bc", func(f *fleet) {

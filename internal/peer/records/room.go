@@ -46,15 +46,23 @@ func (r *pageRoom) set(small int) {
 	r.small, r.until = small, time.Now().Add(smallRoomTime)
 }
 
-// mayBeLong judges by this peer's own page whether the other voters' pages, without their texts, may be
-// too long for a slow link. If they are not, a voter that sends none in time hangs.
-func mayBeLong(own algo.Page) bool {
+// mayBeLong reports whether the missing pages, without their texts, may be too long for a slow link. If
+// they are not, a voter that sends none in time hangs. Voters mostly have the same memos, so any page
+// tells, unless it is blank, as that of a spare is.
+func mayBeLong(own algo.Page, answers []answer) bool {
+	if !own.Blank {
+		return isLong(own)
+	}
+	return !slices.ContainsFunc(answers, func(a answer) bool { return a.err == nil && !a.Blank && !isLong(a.Page) })
+}
+
+func isLong(page algo.Page) bool {
 	const entrySize = 16 // the memo's number, and the framing
 	size := 0
-	for _, m := range own.List {
+	for _, m := range page.List {
 		size += len(m.Lock) + entrySize
 	}
-	return own.Blank || size > minRoom
+	return size > minRoom
 }
 
 // shrink makes the pages smaller if that may help a voter whose answer was too slow, and then returns
