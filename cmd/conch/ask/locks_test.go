@@ -40,7 +40,7 @@ func TestWriteWhy(t *testing.T) {
 		"held": `held is held by root@b: ./job at peer b for 1m
   token  7
   lease  another 4.1s, renewed while its peer reaches a majority
-If a Go or Python program is stuck, end its process, because a forced unlock stops no thread. If any other holder is stuck: conch unlock held --force --token 7 --reason TEXT
+If the holder is stuck, stop its work first, because a forced unlock stops no thread. Then run: conch unlock held --force --token 7 --reason TEXT
 waiting, in this order as far as is known:
   1  at a  for 1m    first
   2  at b  for 1h0m  second

@@ -27,13 +27,13 @@ my db   (reserved)  20m  21m    7      0        build-17
 deploy is reserved by build-17 (for 20m so far), and was last renewed 9m ago.
 It is free in 21m, unless it is renewed.
   token  7
-If a Go or Python program is stuck, end its process, because a forced unlock stops no thread. If any other holder is stuck: conch unlock deploy --force --token 7 --reason TEXT
+If the holder is stuck, stop its work first, because a forced unlock stops no thread. Then run: conch unlock deploy --force --token 7 --reason TEXT
 reserved for another 21m by build-17
 my db is reserved by build-17 (for 20m so far), and was last renewed 9m ago.
 It is free in 21m, unless it is renewed.
   token  7
   step   at b for 1s, with token 9: migrate
-If a Go or Python program is stuck, end its process, because a forced unlock stops no thread. If any other holder is stuck: conch unlock 'my db' --force --token 7 --reason TEXT
+If the holder is stuck, stop its work first, because a forced unlock stops no thread. Then run: conch unlock 'my db' --force --token 7 --reason TEXT
 held by migrate at peer b for 1s; reserved for another 21m by build-17
 `
 	if got.String() != want {

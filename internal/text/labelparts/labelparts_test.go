@@ -4,10 +4,10 @@ import "testing"
 
 func TestOf(t *testing.T) {
 	for label, want := range map[string]Parts{
-		"me@web1 (process 7, /bin/a (b))":  {"me@web1", "me", "web1", "/bin/a (b)", true},
-		"x from me@corp@web1 (process 7)":  {"x from me@corp@web1", "me@corp", "web1", "", true},
-		"me@web1 (process 7, a@b (process": {"me@web1", "me", "web1", "a@b (process", false},
-		"me@web1 (process":                 {"me@web1", "me", "web1", "", false},
+		"me@web1 (process 7, /bin/a (b))":  {"me@web1", "me", "web1", "7", "/bin/a (b)", true},
+		"x from me@corp@web1 (process 7)":  {"x from me@corp@web1", "me@corp", "web1", "7", "", true},
+		"me@web1 (process 7, a@b (process": {"me@web1", "me", "web1", "7", "a@b (process", false},
+		"me@web1 (process":                 {"me@web1", "me", "web1", "", "", false},
 		"me@web1 (processing orders)":      {},
 		"the exporter":                     {},
 	} {
