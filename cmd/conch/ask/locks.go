@@ -38,10 +38,7 @@ func (o *viewOptions) add(cmd *cobra.Command) {
 
 // Locks returns conch locks.
 func Locks() *cobra.Command {
-	o := viewOptions{write: func(w io.Writer, v *view.View, _ string, _ ...view.Job) {
-		show.Locks(w, v)
-		show.Silent(w, v)
-	}}
+	o := viewOptions{write: writeLocks}
 	cmd := &cobra.Command{
 		Use:   "locks",
 		Short: "List the locks of the cluster, with their holders and waiters",
@@ -55,6 +52,11 @@ func Locks() *cobra.Command {
 	return cmd
 }
 
+func writeLocks(w io.Writer, v *view.View, _ string, _ ...view.Job) {
+	show.Locks(w, v)
+	show.Silent(w, v)
+}
+
 // Why returns conch why.
 func Why() *cobra.Command {
 	o := viewOptions{write: show.Why}
@@ -64,7 +66,8 @@ func Why() *cobra.Command {
 		Short:             "Show who holds a lock, and who is waiting for it",
 		Long: "Print who holds a lock, since when, with which token, and when its lease ends. Then\n" +
 			"print who is waiting, in the order in which they will get the lock, as far as it is\n" +
-			"known. If no majority of the voters is connected, say so. Peers that do not answer\n" +
+			"known. If the lock has no holder but cannot be acquired, say why: the lease of a dead\n" +
+			"holder may not have ended, or there may be no majority. Peers that do not answer\n" +
 			"are listed, too. For a job, print its latest successes, its last failure and its state.\n" +
 			"With --watch, print this again whenever any of it changes, until interrupted.\n" +
 			"The exit code is 69 if no peer answers.",

@@ -47,7 +47,7 @@ waiting, in this order as far as is known:
   3  at a  for 0s    third
   and 5 more
 `,
-		"free": `free is not held, as far as is known
+		"free": `free has no known holder, but cannot be acquired yet
 no holder is known; peer c is waiting for an answer from a and b
 waiting, in this order as far as is known:
   1  at c  for 1s  

@@ -74,6 +74,36 @@ func (m *machine) await(line, words string) (out string) {
 	return out
 }
 
+// releaseWithoutLapsing is the last release whose views do not explain the lease of a dead holder.
+const releaseWithoutLapsing = "1f15c3f7"
+
+// An upgraded peer explains the lease of its frozen client, although the other voters are older. Both
+// commands get the same exit codes at both kinds of peer.
+func TestLeaseIsExplainedInAMixedCluster(t *testing.T) {
+	longtest.SkipUnlessDeep(t)
+	old, current, machines := buildRelease(t, releaseWithoutLapsing), os.Args[0], newMachines(t)
+	for i, binary := range []string{current, old, old} {
+		machines[i].args = append(machines[i].args, "--ttl", "20s")
+		machines[i].start(binary)
+	}
+	upgraded := machines[0]
+	upgraded.await("status", "survives 1 failure")
+
+	frozen, _ := conchtest.Holding(t, upgraded.socket, "--label", "billing-1")
+	if err := frozen.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	upgraded.await("why x", "x is possibly held by billing-1 at peer a, which has lost touch with that client")
+
+	for _, binary := range []string{old, current} {
+		for _, m := range machines[:2] {
+			for line, code := range map[string]int{"why x": exit.OK, "locks": exit.OK, "leader x": exit.False} {
+				child.Start(t, exec.Command(binary, append(strings.Fields(line), "--addr", m.socket)...)).Exits(code)
+			}
+		}
+	}
+}
+
 // Each machine is rolled back in turn, changes the configuration, and is upgraded again. At no time
 // does a member give a limited credential more than it names.
 func TestRightsSurviveARollback(t *testing.T) {

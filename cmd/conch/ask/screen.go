@@ -65,6 +65,10 @@ func still(v *view.View) *view.View {
 		if l.Lent != nil {
 			l.Lent = &view.Lent{Peer: l.Lent.Peer, Until: then}
 		}
+		if l.Lapsing != nil {
+			l.Lapsing = new(*l.Lapsing)
+			l.Lapsing.Until = then
+		}
 		waiters := l.Waiters
 		l.Waiters = nil
 		for _, w := range waiters {

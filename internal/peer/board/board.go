@@ -29,6 +29,8 @@ type Report struct {
 	// Guests are, in a voter's report, the peers without a vote that may hold or want the
 	// lock, sorted by name.
 	Guests []node.PeerStatus
+	// Voters is set only in the report of Local. It is not sent to other peers.
+	Voters []algo.PeerName
 }
 
 // Local is this peer. Its methods are safe for concurrent use.

@@ -50,6 +50,10 @@ func outlineOf(v view.View) (o outline) {
 			l.Lent = new(*l.Lent)
 			o.take(&l.Lent.Until)
 		}
+		if l.Lapsing != nil {
+			l.Lapsing = new(*l.Lapsing)
+			o.take(&l.Lapsing.Until)
+		}
 		for k, h := range l.Sharers {
 			l.Sharers[k] = o.holder(h)
 		}

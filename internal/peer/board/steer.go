@@ -157,6 +157,8 @@ func holder(v *view.View, lock string, token algo.Token) (view.Holder, error) {
 		return view.Holder{}, fmt.Errorf("%w: %s; others get the lock in %s at the latest, unless it still reaches them", fault.ErrSilent, l.Lent.Peer, left(v, l.Lent.Until))
 	case h == nil && v.Incomplete != "":
 		return view.Holder{}, fmt.Errorf("%w, so it may be held or free: %s", fault.ErrSilent, v.Incomplete)
+	case h == nil && l.Lapsing != nil:
+		return view.Holder{}, fault.Errorf(fault.ErrNotHeld, "no holder can be reached: it is %s", l.Explain(v.At))
 	case h == nil && len(v.Silent) > 0:
 		return view.Holder{}, fmt.Errorf("%w, as far as is known: no answer from %s", fault.ErrNotHeld, v.Silent[0].Peer)
 	case h == nil:

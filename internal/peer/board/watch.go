@@ -292,8 +292,8 @@ func (w *watch) view(ctx context.Context) view.View {
 	return v
 }
 
-// lapse fires when a view will not be true any more although nothing has happened: what a
-// silent peer held, or may hold, has ended. It is nil if that is never.
+// lapse fires when a view will not be true any more although nothing has happened: a lease
+// for which no peer answers has ended. It is nil if that is never.
 func lapse(v *view.View) <-chan time.Time {
 	var ends []time.Time
 	for i := range v.Locks {
@@ -302,6 +302,8 @@ func lapse(v *view.View) <-chan time.Time {
 			ends = append(ends, l.Holder.Deadline)
 		case l.Lent != nil:
 			ends = append(ends, l.Lent.Until)
+		case l.Lapsing != nil:
+			ends = append(ends, l.Lapsing.Until)
 		}
 	}
 	if len(ends) == 0 {

@@ -18,6 +18,9 @@ func (n *Node) Contact(c Contact) {
 		return
 	}
 	n.endExpired()
+	if p.incarnation != 0 && p.incarnation != c.Incarnation {
+		p.restarted = n.now
+	}
 	p.incarnation, p.link, p.forgets, p.noTickets = c.Incarnation, c.Link, c.Forgets, c.NoTickets
 	p.legacy, p.dropsTimers, p.presence = c.Legacy, c.DropsTimers, presences{older: c.Older, ungated: c.Ungated}
 	if p.gone {

@@ -197,6 +197,7 @@ func (n *Node) grant(o *algo.Output) {
 	w := n.serve(l)
 	h := &w.hold
 	h.lock, h.token, h.lowest, h.since = l, o.Token, o.Lowest, time.Now()
+	n.loose.supersede(h)
 	if h.about.Share.Whole() {
 		l.hold = h
 	} else {

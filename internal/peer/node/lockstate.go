@@ -26,6 +26,13 @@ type LockState struct {
 	// nobody. That is a candidate, a holder, or who was the last.
 	LentTo  algo.PeerName
 	LentFor time.Duration
+	// LentToRestarted says that LentTo has restarted since it got the vote.
+	LentToRestarted bool
+	// Stays has the sharers that have tickets, or whose peers are down or have restarted.
+	Stays []Stay
+	// LetGo says that this peer has recently let a hold go, which had LetGoLabel.
+	LetGo      bool
+	LetGoLabel string
 	// Memo is the newest one that this peer knows. LookAll leaves out all but its reservation.
 	Memo algo.Memo
 	// Nonce is that of the reservation that this voter stores, or 0. Its timer ends in ReservedFor.
@@ -65,7 +72,7 @@ type WaiterState struct {
 
 // What is listed, at most: a report has to fit into a message.
 const (
-	maxListed     = 1000 // locks, and as many further ones that are reserved
+	MaxListed     = 1000 // locks, and as many further ones that are reserved
 	maxWaiters    = 100  // waiters of one of them
 	maxAllWaiters = 2000 // of all together
 )
@@ -94,23 +101,22 @@ func (n *Node) LookAll() (list []LockState, more int, reserved Reserved) {
 	defer n.unlock()
 	n.endExpired()
 	names, timed := n.inUse(), n.expiry.timers.Locks()
-	more = max(0, len(names)-maxListed)
+	more = max(0, len(names)-MaxListed)
 	if n.leaser != nil && more == 0 {
-		lent := slices.DeleteFunc(n.leaser.Lends(), func(name string) bool {
+		lent := slices.DeleteFunc(n.leased(), func(name string) bool {
 			_, used := slices.BinarySearch(names, name)
 			_, stored := slices.BinarySearch(timed, name)
 			listed := used || stored
 			return listed || reservation.IsLine(name)
 		})
-		slices.Sort(lent)
 		names = append(names, lent...)
 	}
 	if reserved.Majority = n.majority(); reserved.Majority > 0 {
-		if reserved.Count = len(timed); len(timed) > maxListed {
-			reserved.Cut = timed[maxListed]
+		if reserved.Count = len(timed); len(timed) > MaxListed {
+			reserved.Cut = timed[MaxListed]
 		}
 	}
-	names = append(names[:min(len(names), maxListed)], timed[:min(len(timed), maxListed)]...)
+	names = append(names[:min(len(names), MaxListed)], timed[:min(len(timed), MaxListed)]...)
 	slices.Sort(names)
 	room := maxAllWaiters
 	for _, name := range slices.Compact(names) {
@@ -145,12 +151,6 @@ func (n *Node) majority() int {
 // lockState looks at one lock, and lists so many of its waiters. n.mu is held.
 func (n *Node) lockState(name string, most int) LockState {
 	s := LockState{Name: name}
-	if n.leaser != nil {
-		to, until := n.leaser.Lent(name)
-		if left := until.Sub(n.now); to != "" && left > 0 {
-			s.LentTo, s.LentFor = to, time.Duration(left)
-		}
-	}
 	if t := n.expiry.timers.Of(name); t != nil {
 		s.Nonce, s.ReservedFor = t.Nonce, time.Duration(t.Ends.Sub(n.now))
 	}
@@ -166,6 +166,7 @@ func (n *Node) lockState(name string, most int) LockState {
 			s.Stamp, s.WaitsFor = n.stampOf(l), n.missing(l)
 		}
 	}
+	n.addLeases(&s)
 	n.listWaiters(&s, most)
 	return s
 }

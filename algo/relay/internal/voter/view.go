@@ -77,6 +77,9 @@ func (v View) Stub(t algo.Ticket) (algo.Stub, bool) {
 	return algo.Stub{}, false
 }
 
+// Stubs returns the voter's records of all tickets. The caller must not change them.
+func (v View) Stubs() []algo.Stub { return v.of.stubs.list }
+
 // HasRelease reports whether [Voter.PassOn] has a RELEASE to pass on.
 func (v View) HasRelease() bool { return v.of.site.Now < v.of.stubs.passBy }
 

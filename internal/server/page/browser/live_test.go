@@ -1,10 +1,12 @@
 package browser
 
 import (
+	"bufio"
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -84,6 +86,40 @@ func TestAdminAddress(t *testing.T) {
 	if err := lock.Wait(); err != nil {
 		t.Fatal(err)
 	}
+	p.says("#why", "Not held.")
+}
+
+// The page explains the lease of a frozen holder, and does not call its lock free.
+func TestLeaseWithoutAHolder(t *testing.T) {
+	t.Parallel()
+	socket := filepath.Join(t.TempDir(), "a")
+	address := serve(t, "peer", "--name", "a", "--peer", "a="+freeAddr(t), "--socket", socket, "--ttl", "20s", "--admin", "127.0.0.1:0", "--log-level", "off")
+	p := open(t, address+"/ui/", chromedp.EmulateViewport(1280, 900))
+
+	holder := exec.Command(conch, "hold", "x", "--addr", "unix:"+socket, "--label", "<b id=markup>billing-1</b>")
+	if _, err := holder.StdinPipe(); err != nil {
+		t.Fatal(err)
+	}
+	out, err := holder.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := holder.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = holder.Process.Kill(), holder.Wait() })
+	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
+		t.Fatal(err)
+	}
+	p.click(`[data-lock=x]`)
+
+	if err := exec.Command("kill", "-STOP", strconv.Itoa(holder.Process.Pid)).Run(); err != nil {
+		t.Fatal(err)
+	}
+	p.says("#why", "Possibly held by <b id=markup>billing-1</b> at peer a, which has lost touch with that client (its lease ends in ")
+	p.says("#locks", "unknown")
+	p.wait(`!document.querySelector("#markup")`)
+	p.picture("lapsing.png")
 	p.says("#why", "Not held.")
 }
 

@@ -21,13 +21,14 @@ function lockButton({ name }: Lock, live: Live): Cell {
 function callers(lock: Lock): string {
   const reservation = lock.holder?.reservation;
   const reserved = reservation ? `reserved ${reservation.label ?? ""} ` : "";
-  return reserved + [...holders(lock), ...lock.waiters].map((c: Holder | Waiter): string => `${c.peer} ${c.label ?? ""}`).join(" ");
+  const lapsing = lock.lapsing ? `${lock.lapsing.peer} ${lock.lapsing.label ?? ""} ` : "";
+  return reserved + lapsing + [...holders(lock), ...lock.waiters].map((c: Holder | Waiter): string => `${c.peer} ${c.label ?? ""}`).join(" ");
 }
 
 function holdersCell(lock: Lock, live: Live): Cell {
   const all = holders(lock);
   if (all.length === 0) {
-    return [badge("warn", lock.lent || live.unknown ? "unknown" : "nobody"), h("small", {}, live.explain(lock.name))];
+    return [badge("warn", lock.lent || lock.lapsing || live.unknown ? "unknown" : "nobody"), h("small", {}, live.explain(lock.name))];
   }
   return [h("ul", { class: "holders" }, ...all.flatMap((holder: Holder): Node[] => [
     ...(holder.reservation ? [reservationLine(holder.reservation, live)] : []),

@@ -10,11 +10,12 @@ export function showLock(live) {
 }
 function sentences(live, lock) {
     const why = live.explain(live.lock);
-    if (lock?.holder || lock?.lent) {
+    if (lock?.holder || lock?.lent || lock?.lapsing) {
         return [why];
     }
     const doubt = live.unknown || (!lock && live.view?.more ? "too many locks are in use to list them all" : "");
-    const free = `not held${live.view?.silent?.length ? ", as far as is known" : ""}`;
+    const hasObstacle = Boolean(live.view?.blocked || lock?.waiters.length);
+    const free = hasObstacle ? "cannot be acquired yet" : `not held${live.view?.silent?.length ? ", as far as is known" : ""}`;
     return [doubt ? `cannot tell whether ${live.lock} is held: ${doubt}` : free, why].filter(Boolean);
 }
 function waiterLine(w, live) {

@@ -13,12 +13,13 @@ function lockButton({ name }, live) {
 function callers(lock) {
     const reservation = lock.holder?.reservation;
     const reserved = reservation ? `reserved ${reservation.label ?? ""} ` : "";
-    return reserved + [...holders(lock), ...lock.waiters].map((c) => `${c.peer} ${c.label ?? ""}`).join(" ");
+    const lapsing = lock.lapsing ? `${lock.lapsing.peer} ${lock.lapsing.label ?? ""} ` : "";
+    return reserved + lapsing + [...holders(lock), ...lock.waiters].map((c) => `${c.peer} ${c.label ?? ""}`).join(" ");
 }
 function holdersCell(lock, live) {
     const all = holders(lock);
     if (all.length === 0) {
-        return [badge("warn", lock.lent || live.unknown ? "unknown" : "nobody"), h("small", {}, live.explain(lock.name))];
+        return [badge("warn", lock.lent || lock.lapsing || live.unknown ? "unknown" : "nobody"), h("small", {}, live.explain(lock.name))];
     }
     return [h("ul", { class: "holders" }, ...all.flatMap((holder) => [
             ...(holder.reservation ? [reservationLine(holder.reservation, live)] : []),
