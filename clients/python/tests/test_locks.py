@@ -40,6 +40,12 @@ def test_a_wait_that_is_over_leaves_no_request(cluster, one, other, name, wait):
         cluster.await_waiters(name, 0)
 
 
+def test_a_wait_names_a_holder_at_its_peer(cluster, connect, one, name):
+    with connect(cluster.addr["a"], label="billing-1").lock(name):
+        with pytest.raises(conch.NotAcquired, match="another caller at this peer is inside: billing-1, for "):
+            one.lock(name, 0.2)
+
+
 def test_the_default_ttl_follows_the_cluster(new_cluster, connect):
     cluster = new_cluster("a", "--ttl", "2m")
     with connect(cluster.addr["a"]).lock("x") as hold:

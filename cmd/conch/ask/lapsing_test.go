@@ -310,3 +310,31 @@ func TestWatchSeesALeaseEnd(t *testing.T) {
 		}
 	})
 }
+
+func TestErrorOfAWaitNamesAHolderAtItsPeer(t *testing.T) {
+	t.Parallel()
+	fails := func(s *scene, at conch.Locks, want string) {
+		s.t.Helper()
+		_, err := at.Mutex("x").Lock(s.t.Context(), conch.WithWait(time.Second))
+		if !errors.Is(err, conch.ErrNotAcquired) || !strings.Contains(err.Error(), want) {
+			s.t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	inScene(t, "holder", func(s *scene) {
+		s.hold("a", holder)
+		fails(s, s.Client("a"), "(another caller at this peer is inside: billing-1, for 4s)")
+		fails(s, s.Peer("a"), "(another caller at this peer is inside: billing-1, for 5s)")
+		fails(s, s.Client("b"), "(waits for a)")
+	})
+	inScene(t, "reader", func(s *scene) {
+		s.hold("a", reader)
+		fails(s, s.Client("a"), "another caller at this peer shares the lock: billing-1, for 4s)")
+	})
+	for _, kind := range []role{holder, reader} {
+		inScene(t, "dead "+string(kind), func(s *scene) {
+			c, _ := s.hold("a", kind)
+			s.kill(c)
+			fails(s, s.Client("a"), "this peer has lost touch with billing-1, whose lease has not ended yet)")
+		})
+	}
+}

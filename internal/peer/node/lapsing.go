@@ -152,3 +152,15 @@ func (n *Node) leased() []string {
 	slices.Sort(others)
 	return append(slices.Sorted(maps.Keys(n.loose)), slices.Compact(others)...)
 }
+
+// awaitedLoose returns the label of a hold that was let go here, and whose lease still keeps others out
+// of a lock. Only a voter can tell that.
+func (n *Node) awaitedLoose(lock string) (label string, found bool) {
+	if len(n.loose[lock]) == 0 {
+		return "", false
+	}
+	s := LockState{Name: lock}
+	n.addLeases(&s)
+	staysHere := slices.ContainsFunc(s.Stays, func(stay Stay) bool { return stay.Peer == n.self })
+	return s.LetGoLabel, s.LentTo == n.self || staysHere
+}
