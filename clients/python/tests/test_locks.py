@@ -42,7 +42,9 @@ def test_a_wait_that_is_over_leaves_no_request(cluster, one, other, name, wait):
 
 def test_a_wait_names_a_holder_at_its_peer(cluster, connect, one, name):
     with connect(cluster.addr["a"], label="billing-1").lock(name):
-        with pytest.raises(conch.NotAcquired, match="another caller at this peer is inside: billing-1, for "):
+        with pytest.raises(
+            conch.NotAcquired, match="another caller at this peer is inside: billing-1, for "
+        ):
             one.lock(name, 0.2)
 
 

@@ -111,9 +111,12 @@ def test_a_lazy_client_follows_each_local_peer(binary, cluster, name):
     with pinned, local_peer(binary) as outer, peers.lock("x", LONG) as hold:
         for _ in range(2):
             with local_peer(binary) as inner:
-                with peers.lock("x", LONG, once="k"), pinned.lock(name, LONG):
+                with peers.lock("x", LONG, once="k"):
                     assert (peers.addr, pinned.addr) == (inner, cluster.addr["a"])
                 peers.close()
+                kept = pinned.lock(name, LONG)
+            assert kept.left()
+            kept.release()
         assert peers.addr == outer and hold.left() and is_taken(peers, "x")
 
 

@@ -7,34 +7,21 @@ import functools
 import threading
 from datetime import date
 from types import TracebackType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import _arguments, _exits, _jobs, _loop, _several
+from . import _arguments, _exits, _jobs, _loop
 from ._arguments import Duration
-from ._base import UNFINISHED, BaseHold, Holding, leave
+from ._base import UNFINISHED, BaseConch, BaseHold, Holding, leave
 from ._errors import Forked, Lost
 from ._jobs import DEFAULT_WAIT
 
-if TYPE_CHECKING:
-    from ._blocking import Conch
+Self = TypeVar("Self", bound="BlockingHold")
 
 
-class Hold(BaseHold):
-    """A lock that is held. A with statement gives it back.
+class BlockingHold(BaseHold):
+    """The methods of `Hold`, which need only the base class of its client."""
 
-    The hold is renewed in the background, and moves to another peer if its own fails. Nothing can
-    interrupt a thread, so call `check` before each step that must not happen without the lock.
-
-    By default, calls about notes and runs wait 30 seconds for the voters. With a long lease, they
-    wait until the lease ends, and `release` waits for up to 15 seconds.
-
-    Attributes:
-        conch: The client that has acquired it.
-    """
-
-    def __init__(self, conch: Conch, tenure: Holding):
-        super().__init__(tenure)
-        self.conch = conch
+    conch: BaseConch
 
     def wait(self, timeout: Duration | None = None) -> bool:
         """Sleep until the hold ends, or for timeout seconds. Report whether it has ended."""
@@ -85,7 +72,7 @@ class Hold(BaseHold):
     def _tenures(self) -> list[Holding]:
         return [self._tenure]
 
-    def __enter__(self) -> Hold:
+    def __enter__(self: Self) -> Self:
         if self._is_lost():  # The block must not run.
             self.release()
         self._enter_block()
@@ -119,10 +106,3 @@ class Hold(BaseHold):
     def ask(self, name: str, wait: float, **fields: object) -> dict[str, Any]:
         """Call a method of the service Locks that is about this hold and waits for the voters."""
         return _loop.run(functools.partial(self._own().memo.call, name, wait, fields))
-
-
-class Holds(_several.BlockingHolds[Hold]):
-    """The holds of `Conch.lock_all`, by the names of their locks. A with statement gives them back.
-
-    Each hold has its own token and note, as in `holds["a"].token`.
-    """
