@@ -60,7 +60,7 @@ def test_a_slow_leader_keeps_its_lock(cluster, connect, other, name, way, caplog
     assert candidate.stop(0.05) is False if way == "stop" else client.close() is None
     until(lambda: "was told to stop" in caplog.text)
 
-    deadline = lease.deadline
+    deadline = lease.deadline + client.ttl  # Any close goes on renewing for half of that time.
     until(lambda: lease.deadline > deadline or not lease.left(), "the lease is renewed")
     assert lease.left() and is_taken(other, name)
     work.done.set()
