@@ -142,7 +142,7 @@ const waitNote = "the next leader waits "
 
 // acquire takes the lock if it is free, and returns when the last leader has stopped.
 func (l *lock) acquire(ctx context.Context, lease time.Duration) error {
-	hold, err := l.peer.Mutex(l.name).TryLock(ctx, conch.WithLabel(l.identity))
+	hold, err := l.peer.Mutex(l.name).TryLock(ctx, conch.WithLabel(l.identity), conch.AsLeader())
 	if err != nil {
 		return err
 	}

@@ -140,6 +140,9 @@ func sees(t *testing.T, peer *conch.Peer, name, label string) {
 	found := errors.New("found")
 	if err := peer.WatchLeader(t.Context(), name, func(h view.Holder) error {
 		if h.Label == label {
+			if label != "" && !h.Leads {
+				t.Errorf("%q is not marked as a leader, so the metrics take its hold for a leak", label)
+			}
 			return found
 		}
 		return nil
