@@ -69,6 +69,9 @@ func (c *Client) perform(actions []failover.Action) (lost []*hold) {
 			c.start(a.Call, func(ctx context.Context) { s.keepAlive(ctx, a) })
 		case failover.Watch:
 			c.work.Go(s.watch)
+		case failover.Disconnect:
+			s.broken = true
+			c.changed.announce()
 		case failover.Retire:
 			c.session = nil
 			s.stopServing()

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -39,4 +40,23 @@ func TestFirstCallAfterFreeze(t *testing.T) {
 			check(hold.Unlock())
 		})
 	}
+}
+
+// A caller must learn why the search fails, and not go on with the connection from before the freeze.
+func TestOutageAfterFreeze(t *testing.T) {
+	inNetwork(t, "a is down", func(t *testing.T, n *network) {
+		var frozen atomic.Int64
+		clock := n.on.Clock
+		n.on.Clock = func() algo.Instant { return clock() + algo.Instant(frozen.Load()) }
+		c := n.client("a", client.Config{})
+		check(client.OpenSession(t.Context(), c))
+		<-time.After(ttl / 100)
+
+		n.Crash("a")
+		frozen.Store(int64(time.Hour))
+		<-time.After(2 * ttl)
+		if err := client.OpenSession(t.Context(), c); !errors.Is(err, client.ErrNoPeer) {
+			t.Errorf("got %v, want ErrNoPeer", err)
+		}
+	})
 }

@@ -109,6 +109,9 @@ const (
 	KeepAlive ActionKind = "keep-alive"
 	// Watch opens the session's stream of news, each item of which is a Prompt: Session.
 	Watch ActionKind = "watch"
+	// Disconnect says that the session has no usable connection until the next Adopt. Callers wait for
+	// the search, and get its error: Session.
+	Disconnect ActionKind = "disconnect"
 	// Retire sends the session's waiters, and all new requests, to the next session: Session.
 	Retire ActionKind = "retire"
 	// Close closes a retired session that has no holds: Session.

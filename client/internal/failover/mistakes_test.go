@@ -18,7 +18,7 @@ func TestMistakes(t *testing.T) {
 		"two moves have one number":              {In: "Machine.planMove", Old: "h.move++", New: "h.move = 1"},
 		"handshakes pile up":                     {In: "Machine.connected", Old: "+m.gap()", New: ""},
 		"a peer without a majority will do":      {In: "Machine.deadline", Old: " || !s.serves", New: ""},
-		"a connection outlasts a freeze":         {In: "Machine.planSessions", Old: "s.broken = true", New: ""},
+		"a connection outlasts a freeze":         {In: "Machine.planSessions", Old: "m.disconnect(s)", New: ""},
 		"a refusal is no reason to leave":        {In: "Machine.overloaded", Old: "s.leaving = true", New: ""},
 		"holds leave an overloaded peer":         {In: "Machine.planLeaving", Old: "!m.has(s, m.live) && ", New: ""},
 	} {

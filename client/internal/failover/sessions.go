@@ -171,10 +171,16 @@ func (m *Machine) hear(s *session, e Event) {
 
 func (m *Machine) failed(call int) {
 	if s := m.caller(call); s != nil {
-		s.call, s.broken = 0, true
+		m.disconnect(s)
 	} else {
 		m.finish(call)
 	}
+}
+
+// disconnect gives up the connection of a session. No keep-alive is sent until a Dial brings a new one.
+func (m *Machine) disconnect(s *session) {
+	s.call, s.broken = 0, true
+	m.do(Action{Kind: Disconnect, Session: s.id})
 }
 
 // wasFrozen reports whether the session has sent no keep-alive for its whole TTL, as after a freeze
@@ -228,7 +234,7 @@ func (m *Machine) planSessions() {
 			continue
 		}
 		if m.wasFrozen(s) { // A NAT may have forgotten the connection.
-			s.broken = true
+			m.disconnect(s)
 			continue
 		}
 		if due, wait := m.nextKeepAlive(s); m.reached(max(due, s.sent+minInterval)) {

@@ -9,7 +9,7 @@ from peers import LONG, until
 from test_credentials import founded
 
 import conch
-from conch import _address, _client, _http, _loop
+from conch import _address, _client, _credential, _http, _link, _loop
 
 NO_ROUTE = 404, b"404 page not found"
 
@@ -114,9 +114,23 @@ def test_a_foreign_certificate_that_stays_is_final(invited, connect, monkeypatch
     with pytest.raises(conch.NoPeer, match="not of the cluster"):
         client.leader(name)
 
-    monkeypatch.setattr(_client, "_DOUBT_TIME", 0)
+    monkeypatch.setattr(_credential, "_DOUBT_TIME", 0)
     with pytest.raises(conch.Denied, match="not of the cluster"):
         client.lock(name, LONG)
+
+
+def test_a_foreign_certificate_is_final_beside_a_live_session(invited, connect, monkeypatch, name):
+    proxy = Passthrough(monkeypatch)
+    client = connect(credential=invited[1])
+    proxy.has_routes = False  # A reload leaves the connection of the session open.
+    with pytest.raises(conch.NoPeer, match="not of the cluster"):
+        client.leader(name)
+
+    monkeypatch.setattr(_credential, "_DOUBT_TIME", 0)
+    with pytest.raises(conch.Denied, match="not of the cluster"):
+        client.leader(name)
+    with pytest.raises(conch.Denied, match="not of the cluster"):
+        next(client.watch_leader(name))
 
 
 @pytest.mark.parametrize("is_remote", [False, True])
@@ -128,3 +142,18 @@ def test_a_silent_handshake_with_another_machine_names_the_mtu(invited, monkeypa
         with contextlib.closing(client), pytest.raises(conch.NoPeer) as caught:
             client.lock("x", 0.1)
     assert ("check the MTU" in str(caught.value)) == is_remote
+
+
+def test_a_caller_learns_why_the_search_fails_after_a_freeze(invited, connect, monkeypatch, name):
+    proxy = Passthrough(monkeypatch)
+    client = connect(credential=invited[1])
+    real = _client.now_ns
+
+    async def deny(link):
+        raise conch.Denied("the rules have changed")
+
+    monkeypatch.setattr(_link.Link, "upgrade", deny)
+    monkeypatch.setattr(_client, "now_ns", lambda: real() + 3600 * 10**9)
+    proxy.restart()
+    with pytest.raises(conch.Denied, match="the rules have changed"):
+        client.lock(name, LONG)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import math
 import os
 import ssl
 import tempfile
@@ -18,6 +19,7 @@ from pathlib import Path
 
 from . import _secret
 from ._address import UNIX, read_text, split
+from ._clock import now
 from ._errors import ConchError, Denied
 from ._tls import JOIN_PROTOCOL, new_context
 
@@ -26,6 +28,7 @@ ENV, FILE_ENV = "CONCH_CREDENTIAL", "CONCH_CREDENTIAL_FILE"
 _FAMILY = _secret.CREDENTIAL
 _PREFIX = _FAMILY + "1"
 _BAD_CERTIFICATE = "SSLV3_ALERT_BAD_CERTIFICATE"  # OpenSSL's code, in every version of TLS
+_DOUBT_TIME = 60.0  # It is enough for a peer or a proxy to restart.
 _MAKE_ONE = "conch invite --client NAME"
 _DAMAGED = f"the credential is damaged; copy it again, or get a new one with {_MAKE_ONE}"
 _LONGEST_PATH = 255  # Longer text is more likely a secret in another encoding.
@@ -169,6 +172,21 @@ class Refused(Denied):
 
 class Foreign(Refused):
     """The certificate is not from the credential's CA. It is another cluster's, or a proxy's."""
+
+
+class Refusals:
+    """Measures for how long the credential has been refused."""
+
+    def __init__(self) -> None:
+        self._since = math.inf
+
+    def add(self) -> None:
+        """Record a refusal."""
+        self._since = min(self._since, now())
+
+    def are_final(self) -> bool:
+        """Report whether the refusals have lasted for longer than a restart takes."""
+        return now() - self._since >= _DOUBT_TIME
 
 
 def refusal(addr: str, error: object) -> Refused | None:

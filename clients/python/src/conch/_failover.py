@@ -127,6 +127,10 @@ class Machine:
             self._current = None
             self._do(Action("retire", session=s.id))
 
+    def _disconnect(self, s: Session) -> None:
+        s.call, s.broken = 0, True
+        self._do(Action("disconnect", session=s.id))
+
     def _abort_keep_alive(self, s: Session) -> None:
         if s.call:
             self._do(Action("abort", s.call))
@@ -172,7 +176,7 @@ class Machine:
 
     def _failed(self, call: int) -> None:
         if s := self._caller(call):
-            s.call, s.broken = 0, True
+            self._disconnect(s)
         else:
             self._finish(call)
 
@@ -210,7 +214,7 @@ class Machine:
             if s.call or s.broken or s.ended:
                 continue
             if s.was_frozen(self._now):  # A NAT may have forgotten the connection.
-                s.broken = True
+                self._disconnect(s)
                 continue
             due, wait = self._next_keep_alive(s)
             if self._reached(max(due, s.sent + _MIN_INTERVAL)):
