@@ -96,6 +96,15 @@ need_pytest() {
 	apt_install python3-eventlet python3-gevent python3-pip python3-pytest python3-setuptools python3-wheel
 }
 
+# need_gunicorn puts a python3 that has gunicorn, Django and APScheduler into PATH.
+need_gunicorn() {
+	python3 -c 'import apscheduler, django, gunicorn' 2>/dev/null && return
+	need_packages python3-apscheduler python3-django python3-gunicorn
+	mkdir -p "$tmp/bin"
+	ln -sf /usr/bin/python3 "$tmp/bin" # The modules of Debian need its own interpreter.
+	PATH=$tmp/bin:$PATH
+}
+
 # need_test_tools provides the programs without which tests of the main module skip themselves.
 need_test_tools() {
 	need curl
