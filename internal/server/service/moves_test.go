@@ -136,7 +136,11 @@ func TestTicketWhileStopping(t *testing.T) {
 		if answer := p.poll(0); !answer.GetStopping() || len(answer.GetLeases()) != 1 {
 			t.Fatalf("a stopping peer says %v", answer)
 		}
-		if first := p.withTicket().ticket; !happens(drained, 1) || p.withTicket().ticket != first {
+		first := p.withTicket().ticket
+		if happens(drained, fleetTTL/40) {
+			t.Error("the peer lets the hold go while its ticket may be on the way")
+		}
+		if !happens(drained, fleetTTL/40+1) || p.withTicket().ticket != first {
 			t.Error("the peer still waits, or gives another ticket the second time")
 		}
 		p.wantEnded(true)

@@ -13,11 +13,14 @@ import (
 // Drain waits until no client relies on a hold any more: each has released its holds, or their
 // leases have ended. It does not wait for holds that were let go. If it takes long, it calls warn
 // once, with the holds that it waits for. Stop must have been called.
+//
+// Drain also waits for locks that were on their way to the requests that Stop has ended. A peer that
+// still runs passes such a lock on. Otherwise, all others would have to wait for its lease.
 func (t *Table) Drain(warn func(text string)) {
 	said := false
 	for {
 		t.mu.Lock()
-		var until algo.Instant
+		until := t.settled
 		for _, s := range t.byID {
 			for _, r := range s.requests {
 				if !r.letGo {
@@ -84,6 +87,7 @@ func (t *Table) Stop() {
 			if r.leaseEnd == 0 {
 				s.remove(r)
 				unleased[r] = s
+				t.settled = t.cfg.Clock().Add(t.roundTrip())
 			} else if r.Ticket != "" {
 				ticketed[r] = s
 			}
@@ -97,8 +101,32 @@ func (t *Table) Stop() {
 		s.abandon(r, fault.ErrClosed, false)
 	}
 	for r, s := range ticketed {
-		s.letGo(r, reasonStop)
+		s.letGoForStop(r)
 	}
+}
+
+// roundTrip is how long a stopping peer allows for a message and for the reaction to it.
+func (t *Table) roundTrip() algo.Duration {
+	return min(t.cfg.TTL()/20, algo.Duration(maxRoundTrip))
+}
+
+// maxRoundTrip is below drainQuiet, so that Drain never warns of this wait.
+const maxRoundTrip = 1500 * time.Millisecond
+
+// letGoForStop lets a hold go as soon as its client must have the ticket. A client that unlocks before
+// the ticket arrives can free the lock only at this peer, and only while this peer carries the hold.
+func (s *Session) letGoForStop(r *request) {
+	t := s.table
+	t.mu.Lock()
+	issued := r.issued
+	t.mu.Unlock()
+
+	left := issued.Add(t.roundTrip()).Sub(t.cfg.Clock())
+	if issued == 0 || left <= 0 {
+		s.letGo(r, reasonStop)
+		return
+	}
+	time.AfterFunc(time.Duration(left), func() { s.letGo(r, reasonStop) })
 }
 
 func (t *Table) isStopped() bool {

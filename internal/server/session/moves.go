@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +28,7 @@ func (s *Session) Ticket(ctx context.Context, lock string, token algo.Token, enc
 		return "", Lease{}, errReleased
 	}
 	if s.table.isStopped() {
-		s.letGo(r, reasonStop)
+		s.letGoForStop(r)
 	}
 	return text, lease, nil
 }
@@ -45,7 +44,10 @@ func (s *Session) issue(ctx context.Context, r *request, encode func(locker.Move
 	}
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
-	if r.Ticket = cmp.Or(r.Ticket, text); r.Ticket != "" && errors.Is(err, fault.ErrLetGo) {
+	if r.Ticket == "" && text != "" {
+		r.Ticket, r.issued = text, s.table.cfg.Clock()
+	}
+	if r.Ticket != "" && errors.Is(err, fault.ErrLetGo) {
 		err = nil
 	}
 	return r.Ticket, err
