@@ -122,6 +122,34 @@ def test_stop_waits_for_a_function_that_has_lost_its_lead(cluster, one, name):
     assert candidate.stop(LONG) and work.holds.empty()
 
 
+def test_close_leaves_a_lost_leader_the_rest_of_its_lease(cluster, one, other, name, impatient):
+    work = Stubborn()
+    one.lead_in_background(name, work)
+    hold = work.holds.get(timeout=LONG)
+    cluster.run("unlock", "--force", name, "--reason", "test")
+    assert hold.wait(LONG)
+
+    one.close()
+    assert is_taken(other, name)
+    work.done.set()
+    other.lock(name, SOON).release()
+
+
+def test_close_frees_a_lost_plain_lead_in_the_end(
+    cluster, one, other, name, background, caplog, impatient
+):
+    work = Stubborn()
+    background(one.lead, name, work)
+    work.holds.get(timeout=LONG)
+    cluster.run("unlock", "--force", name, "--reason", "test")
+    until(lambda: "the lead is lost" in caplog.text)
+
+    one.close()
+    other.lock(name, SOON).release()
+    until(lambda: "so the lead is released" in caplog.text)
+    work.done.set()
+
+
 def test_a_candidate_leads_again_after_a_loss(cluster, one, name):
     holds = queue.Queue()
     with one.lead_in_background(name, lambda hold: (holds.put(hold), hold.wait())):
@@ -258,6 +286,16 @@ def test_an_async_leader_that_ignores_its_cancel_keeps_its_lock(cluster, other, 
 
     asyncio.run(main())
     other.lock(name, SOON).release()
+
+
+def test_a_task_of_another_loop_can_stop_an_async_candidate(cluster, name, background):
+    async def main():
+        async with conch.AsyncConch(cluster.addr["a"]) as client:
+            candidate = client.lead_in_background(name, pytest.fail)
+            stopping = background(asyncio.run, candidate.stop(LONG))
+            assert stopping.result(SOON)  # Meanwhile, the candidate's own loop is blocked.
+
+    asyncio.run(main())
 
 
 def test_an_async_candidate_warns_of_a_stray_cancel(cluster, other, name, caplog):

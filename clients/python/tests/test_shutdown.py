@@ -1,6 +1,8 @@
 """What the exit and a fork of the process do to leaders and to waiting requests."""
 
 import importlib.util
+import re
+import signal
 
 import pytest
 from peers import SOON, is_taken, output, program
@@ -25,6 +27,11 @@ def start(library=None):
     return START.format(patch=PATCHES.get(library, ""))
 
 
+def start_with_threads(library):
+    """Like start, but the library leaves threads alone, as it does for grequests."""
+    return re.sub(r"(patch_all|monkey_patch)\(\)", r"\1(thread=False)", start(library))
+
+
 @pytest.mark.parametrize("library", [None, *PATCHES])
 def test_the_exit_stops_leaders_and_candidates(cluster, other, name, library):
     code = """
@@ -40,6 +47,40 @@ leads.wait()
         assert leader.stdout.readline() == "stopping\n" and is_taken(other, name)
         print(file=leader.stdin, flush=True)
         assert leader.stdout.read() == ""
+    other.lock(name, SOON).release()
+
+
+@each_library
+def test_a_candidate_has_a_thread_unless_threads_are_patched(cluster, other, name, library):
+    code = f"""
+def work(hold):
+    leads.set()
+    print(hold.wait())
+client.lead_in_background(name, work)
+print(leads.wait({SOON}))
+"""
+    assert output(start_with_threads(library) + code, cluster.addr["a"], name) == "True\nTrue\n"
+    other.lock(name, SOON).release()
+
+
+@each_library
+def test_close_waits_for_a_lead_in_another_greenlet(cluster, other, name, library):
+    code = f"""
+conch._shutdown._CLOSE_WAIT = {SOON}
+def work(hold):
+    leads.set()
+    hold.wait()
+    green.sleep(1)  # The cleanup outlasts the wait for confirmations.
+    print("stopped")
+def lead():
+    try: client.lead(name, work)
+    except conch.Closed: pass
+green.spawn(lead)
+while not leads.is_set(): green.sleep(0.01)
+client.close()
+os._exit(0)
+"""
+    assert output(start_with_threads(library) + code, cluster.addr["a"], name) == "stopped\n"
     other.lock(name, SOON).release()
 
 
@@ -135,6 +176,28 @@ conch._acquiring.EXIT_PAUSE = 600
         print(file=process.stdin, flush=True)
 
 
+@pytest.mark.parametrize("kind", ["lease"], indirect=True)
+def test_the_exit_completes_the_release_of_a_long_lease(kind, cluster, other, name):
+    # The peer is frozen from the release until the exit has withdrawn the waiting requests.
+    code = f"""
+import signal, time
+conch._loop._EXIT_TIME, conch._acquiring.EXIT_PAUSE = {SOON}, 600
+peer, state = {cluster.processes["a"].pid}, client._client
+def thaw():
+    while not state.withdrawals: time.sleep(0.01)
+    os.kill(peer, signal.SIGCONT)
+hold = client.lock(name, **{kind.arguments(name)})
+os.kill(peer, signal.SIGSTOP)
+for work in thaw, hold.release: threading.Thread(target=work, daemon=True).start()
+while not state.lines._requests: time.sleep(0.01)
+"""
+    try:
+        assert output(start() + code, cluster.addr["a"], name) == ""
+    finally:
+        cluster.signal("a", signal.SIGCONT)
+    other.lock(name, SOON).release()
+
+
 def test_a_request_is_repeated_if_the_process_outlasts_its_exit(cluster, other, name):
     code = f"""
 import atexit
@@ -194,6 +257,50 @@ print(ended.wait({SOON}))
 """
     said = output(start(library) + code, cluster.addr["a"], name)
     assert said == "['leads', True] True\n['leads']\nTrue\n"
+
+
+@each_library
+def test_a_child_tells_a_leader_that_waits_in_another_greenlet(cluster, name, library):
+    code = f"""
+ended = threading.Event()
+def watch(hold):
+    green.spawn(leads.set)  # It runs when this greenlet waits.
+    hold.wait()
+    ended.set()
+client.lead_in_background(name, lambda hold: (green.spawn(watch, hold), ended.wait()))
+leads.wait()
+if os.fork() == 0:
+    print(ended.wait({SOON}))
+    os._exit(0)
+os.wait()
+print(ended.is_set())
+"""
+    assert output(start(library) + code, cluster.addr["a"], name) == "True\nFalse\n"
+
+
+def test_a_child_that_runs_the_inherited_loop_cancels_an_async_leader(cluster, name):
+    code = f"""
+import asyncio, selectors
+loop = asyncio.SelectorEventLoop(selectors.PollSelector())
+leads, ended = loop.create_future(), loop.create_future()
+async def work(hold):
+    try:
+        leads.set_result(None)
+        await asyncio.Event().wait()
+    finally: ended.set_result(None)
+async def begin():
+    candidate = conch.AsyncConch(sys.argv[1]).lead_in_background(name, work)
+    await leads
+    return candidate
+candidate = loop.run_until_complete(begin())
+if os.fork() == 0:
+    loop.run_until_complete(asyncio.wait([ended], timeout={SOON}))
+    print(ended.done())
+    os._exit(0)
+os.wait()
+print(ended.done(), loop.run_until_complete(candidate.stop()))
+"""
+    assert output(start() + code, cluster.addr["a"], name) == "True\nFalse True\n"
 
 
 @each_library

@@ -7,10 +7,10 @@ But it is renewed until the function of lead has returned, so no successor leads
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import enum
 import functools
 import os
-import threading
 import weakref
 from collections.abc import Awaitable, Callable
 from typing import cast
@@ -36,10 +36,10 @@ def candidacies() -> list[Candidacy]:
 
 
 def caller(blocks: bool) -> object:
-    """Return the present thread or task, or None if nothing else can run while it waits."""
+    """Return the present thread, greenlet or task, or None if its wait stops all others."""
     if not blocks:
         return asyncio.current_task()
-    return None if _green.is_in_hub() else threading.get_ident()
+    return None if _green.is_in_hub() else _green.current()
 
 
 class Place(enum.Enum):
@@ -105,7 +105,8 @@ class Candidacy:
             tenure.release()
             self._check_open()
         self._tenure = tenure
-        _loop.spawn(self._watch(tenure))
+        _loop.spawn(self._watch_loss(tenure))
+        _loop.spawn(self._watch_dismissal(tenure))
         return tenure
 
     def _check_open(self) -> None:
@@ -113,23 +114,25 @@ class Candidacy:
         if self._stopped:
             raise Closed(f"lock {self.lock!r}: {_STOPPED}")
 
-    async def _watch(self, tenure: Tenure) -> None:
-        """Deal with a function that goes on after its hold has ended."""
-        await tenure.changes.until(tenure.is_over)
-        await tenure.changes.until(lambda: tenure.has_left, STOP_TIME)
+    async def _watch_loss(self, tenure: Tenure) -> None:
+        """Warn of a function that goes on after its lead is lost."""
+        await tenure.changes.until(tenure.has_ended)
+        has_returned = await tenure.changes.until(lambda: tenure.has_left, STOP_TIME)
+        if not has_returned and tenure.lease.cause() != CLOSED:
+            self.client.log.warn(f"lock {self.lock!r}: {_habits.LOST_LEAD}")
 
-        is_kept = not tenure.has_left and not tenure.has_ended()
-        if is_kept and not self.in_background:
+    async def _watch_dismissal(self, tenure: Tenure) -> None:
+        """Deal with a function that goes on after it was told to stop."""
+        await tenure.changes.until(lambda: tenure.dismissed or tenure.is_given_up())
+        if await tenure.changes.until(tenure.is_given_up, STOP_TIME):
+            return
+
+        if not self.in_background:
             # Programs rely on close to free the lock of a plain lead, whatever its function does.
             tenure.release(CLOSED)
             self.client.log.warn(f"lock {self.lock!r}: {_habits.CLOSED_LEAD}")
-            return
-        if is_kept and not self._stopped:  # The caller of stop has its own idea of what is slow.
+        elif not self._stopped:  # The caller of stop has its own idea of what is slow.
             self._warn_of_slow_stop()
-
-        await tenure.changes.until(tenure.has_ended)
-        if not tenure.has_left:
-            self.client.log.warn(f"lock {self.lock!r}: {_habits.LOST_LEAD}")
 
     def _warn_of_slow_stop(self) -> None:
         _habits.warn(self.lock, _habits.SLOW_STOP, self.client.log.warn_before_exit)
@@ -145,13 +148,19 @@ class Candidacy:
             self._tenure.dismiss(_STOPPED)
         self.client.changes.announce()
 
+    def cancel_inherited_task(self) -> None:
+        """In a forked child, cancel the task of lead as soon as its event loop runs there."""
+        if isinstance(self._runner, asyncio.Task):
+            with contextlib.suppress(RuntimeError):  # The loop is closed, or is another thread's.
+                self._runner.get_loop().call_soon(self._runner.cancel)
+
     async def await_stop(self, wait: float, by: object) -> bool:
         """Wait for the effect of stop. Report whether the function has returned in time."""
         if self._asking:
             await asyncio.wait([self._asking], timeout=TELL_TIME)
         has_returned = await self.await_function(wait, by)
 
-        # The warning says that the lock is kept. That of a lost lead comes from _watch.
+        # The warning says that the lock is kept. That of a lost lead comes from _watch_loss.
         is_kept = self._tenure and not self._tenure.has_ended()
         if not has_returned and is_kept and wait > 0 and self._can_run_beside(by):
             self._warn_of_slow_stop()
@@ -163,7 +172,7 @@ class Candidacy:
         tenure = self._tenure
         if not tenure:
             return True
-        if tenure.has_ended() and not self.in_background:
+        if tenure.is_given_up() and not self.in_background:
             return True  # A plain lead is waited for only to hand its lock over.
         limit = wait if self._can_run_beside(by) else 0
         return await tenure.changes.until(lambda: tenure.has_left, limit)

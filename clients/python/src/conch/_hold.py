@@ -9,7 +9,7 @@ from datetime import date
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import _arguments, _exits, _jobs, _loop
+from . import _arguments, _exits, _green, _jobs, _loop
 from ._arguments import Duration
 from ._base import UNFINISHED, BaseConch, BaseHold, Holding, leave
 from ._errors import Forked, Lost
@@ -22,11 +22,15 @@ class BlockingHold(BaseHold):
     """The methods of `Hold`, which need only the base class of its client."""
 
     conch: BaseConch
+    _is_of_candidate = False  # It is a lead in the background.
 
     def wait(self, timeout: Duration | None = None) -> bool:
         """Sleep until the hold ends, or for timeout seconds. Report whether it has ended."""
+        # A leader may leave this wait to another greenlet, which then stops its work.
+        waiting = _green.as_candidate() if self._is_of_candidate else contextlib.nullcontext()
         try:
-            return _loop.run(self._ending(timeout))
+            with waiting:
+                return _loop.run(self._ending(timeout))
         except Forked:  # A child has inherited this wait, but not the hold.
             return True
 

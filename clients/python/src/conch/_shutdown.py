@@ -91,12 +91,14 @@ async def _stop(own: list[Candidacy], by: object) -> None:
 
 
 def _after_fork() -> None:
-    """Warn of each plain lead whose greenlet a child inherits.
+    """Cancel the tasks of candidates, and warn of each plain lead whose greenlet a child inherits.
 
-    The warning waits until the child yields, so a child that only calls exec says nothing.
+    Both wait until the child yields, so a child that only calls exec notices nothing.
     """
     for candidacy in candidacies():
-        if candidacy.is_active() and not candidacy.in_background:
+        if candidacy.place is Place.TASK:
+            candidacy.cancel_inherited_task()
+        elif candidacy.place is Place.CALLER and candidacy.is_active():
             warn = functools.partial(_habits.warn, candidacy.lock, _habits.FORKED_LEAD)
             _green.spawn_if_patched(warn)
 
