@@ -74,6 +74,35 @@ func TestMetric(t *testing.T) {
 	}
 }
 
+func TestOverloadHasASpread(t *testing.T) {
+	times := []string{"30 connect-ms", "1300 connect-ms", "", "8 connect-ms", "20 connect-ms"}
+	table := scale(func(benchmark string) string {
+		if benchmark != "Overload/percent=200" {
+			return ""
+		}
+		output := "BenchmarkScale" + benchmark + "-2 1 0 lost " + times[0]
+		times = times[1:]
+		return output
+	})
+	for _, want := range []string{"can carry: lost | 0 |", "has a session | 30 (8 to 1,300); failed in 1 of 5 runs |"} {
+		if !strings.Contains(table, want) {
+			t.Errorf("no %q in\n%s", want, table)
+		}
+	}
+}
+
+func TestNewNamesAreNeverUsedTwice(t *testing.T) {
+	job, used := task{Lock: "new", New: true}, map[string]bool{}
+	for client := range several {
+		for n := range 200 {
+			used[job.name(client, n)] = true
+		}
+	}
+	if len(used) != several*200 {
+		t.Errorf("%d turns have only %d names", several*200, len(used))
+	}
+}
+
 // A large benchmark that fails costs only its own rows.
 func TestFailedRowsAreMarked(t *testing.T) {
 	runs := map[string]int{}

@@ -161,24 +161,48 @@ func runScale(benchmark string) string {
 	return string(out)
 }
 
-// scale runs each benchmark of large clusters once, and returns their table.
+// runsOf returns how often a benchmark runs. That of an overload times only one new session in
+// each run, and that time varies widely.
+func runsOf(benchmark string) int {
+	if strings.HasPrefix(benchmark, "Overload/") {
+		return 5
+	}
+	return 1
+}
+
+// scale runs the benchmarks of large clusters, and returns their table.
 func scale(run func(benchmark string) string) string {
-	outputs := map[string]string{}
+	outputs := map[string][]string{}
 	var table strings.Builder
 	table.WriteString("| large clusters, on loopback | Conch |\n|---|---|\n")
 	for _, m := range scaleMetrics {
-		if _, ran := outputs[m.benchmark]; !ran {
-			outputs[m.benchmark] = run(m.benchmark)
+		for len(outputs[m.benchmark]) < runsOf(m.benchmark) {
+			outputs[m.benchmark] = append(outputs[m.benchmark], run(m.benchmark))
 		}
-		cell := failed
-		if value, err := m.find(outputs[m.benchmark]); err == nil {
-			cell = number(value)
-		} else {
-			fmt.Fprintln(os.Stderr, err)
-		}
-		fmt.Fprintf(&table, "| %s | %s |\n", m.label, cell)
+		fmt.Fprintf(&table, "| %s | %s |\n", m.label, m.cell(outputs[m.benchmark]))
 	}
 	return table.String()
+}
+
+// cell returns the metric's median and range over some runs, and says how many of them lack the metric.
+func (m metric) cell(outputs []string) string {
+	var values []float64
+	for _, output := range outputs {
+		value, err := m.find(output)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			continue
+		}
+		values = append(values, value)
+	}
+
+	switch len(values) {
+	case 0:
+		return failed
+	case len(outputs):
+		return spread(values, 1)
+	}
+	return fmt.Sprintf("%s; %s in %d of %d runs", spread(values, 1), failed, len(outputs)-len(values), len(outputs))
 }
 
 // find reads the metric from the output of go test.

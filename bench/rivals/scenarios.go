@@ -114,6 +114,7 @@ func (b *bench) contended(c *cluster, round int) error {
 func (b *bench) spread(c *cluster, round int) error {
 	for figure, t := range map[string]task{
 		ownLocks:    {Lock: fmt.Sprint("own", round, "-"), Locks: locks / several, Own: true},
+		newLocks:    {Lock: fmt.Sprint("new", round, "-"), New: true},
 		randomLocks: {Lock: fmt.Sprint("random", round, "-"), Locks: locks},
 	} {
 		loops, err := b.many(c, t, several)

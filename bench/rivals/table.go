@@ -24,6 +24,7 @@ const (
 	crowdRate   = "1,000 clients, one lock: handoffs a second"
 	crowdCPU    = "the same: ms of the servers' CPU time for a handoff"
 	ownLocks    = "16 clients with 4 locks each: pairs a second"
+	newLocks    = "16 clients, a new name for each lock: pairs a second"
 	randomLocks = "16 clients, any of 64 locks: pairs a second"
 	crashed     = "holder killed, with a lease of 2 s: seconds until the next one enters"
 	upkeepHeld  = "kB a second between the sites while 10,000 locks are held"
@@ -36,7 +37,7 @@ const failed = "failed"
 var (
 	// times are the figures that the tables give in round trips.
 	times  = []string{firstLock, lockAgain, handBrief, handRested, tryTaken, readerWait}
-	others = []string{handOvers, fairness, longestWait, crowdRate, crowdCPU, ownLocks, randomLocks, crashed, upkeepHeld, upkeepIdle}
+	others = []string{handOvers, fairness, longestWait, crowdRate, crowdCPU, ownLocks, newLocks, randomLocks, crashed, upkeepHeld, upkeepIdle}
 )
 
 func quantile(times []time.Duration, q float64) time.Duration {

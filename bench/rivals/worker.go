@@ -19,6 +19,7 @@ type task struct {
 	Lock    string
 	Locks   int  // many: so many, any of which a client takes; 0: the one lock
 	Own     bool // many: a client takes the locks that nobody else takes
+	New     bool // many: each lock has a name that was not used before
 	Length  time.Duration
 }
 
@@ -172,13 +173,7 @@ func (t *task) loop(c locker, number int, l *loop) error {
 	ctx, cancel := context.WithDeadline(context.Background(), end)
 	defer cancel()
 	for n := 0; time.Now().Before(end); n++ {
-		lock := t.Lock
-		switch {
-		case t.Own:
-			lock += strconv.Itoa(number*t.Locks + n%t.Locks)
-		case t.Locks > 0:
-			lock += strconv.Itoa(rand.IntN(t.Locks))
-		}
+		lock := t.name(number, n)
 		asked := time.Now()
 		err := c.Lock(ctx, lock)
 		in := time.Now()
@@ -195,4 +190,17 @@ func (t *task) loop(c locker, number int, l *loop) error {
 		}
 	}
 	return nil
+}
+
+// name returns the lock that a client takes in the nth turn of its loop.
+func (t *task) name(client, n int) string {
+	switch {
+	case t.New:
+		return t.Lock + strconv.Itoa(client) + "-" + strconv.Itoa(n)
+	case t.Own:
+		return t.Lock + strconv.Itoa(client*t.Locks+n%t.Locks)
+	case t.Locks > 0:
+		return t.Lock + strconv.Itoa(rand.IntN(t.Locks))
+	}
+	return t.Lock
 }
