@@ -16,7 +16,7 @@ import weakref
 from collections.abc import Callable
 from typing import Any
 
-from . import _frames
+from . import _stack
 
 Job = concurrent.futures.Future[Any]
 
@@ -36,7 +36,7 @@ def release_if_unwanted(hold: object, release: Callable[[], None]) -> None:
 
 
 def _current_job() -> Job | None:
-    for frame in _frames.stack():
+    for frame in _stack.stack():
         if frame.f_globals.get("__name__") == "concurrent.futures.thread":
             job = getattr(frame.f_locals.get("self"), "future", None)
             if isinstance(job, concurrent.futures.Future):

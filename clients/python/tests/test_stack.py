@@ -5,7 +5,7 @@ import types
 import pytest
 from kinds import each_kind
 
-from conch import _arguments, _frames
+from conch import _arguments, _stack
 
 
 def compiled(_depth):
@@ -20,7 +20,7 @@ def forbidden(_depth):
 
 @pytest.fixture(params=[compiled, forbidden], autouse=True)
 def opaque_frames(request, monkeypatch):
-    monkeypatch.setattr(_frames, "sys", types.SimpleNamespace(_getframe=request.param))
+    monkeypatch.setattr(_stack, "sys", types.SimpleNamespace(_getframe=request.param))
 
 
 @each_kind
