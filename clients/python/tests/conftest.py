@@ -14,7 +14,8 @@ from peers import ROOT, Cluster
 from proxy import Proxy
 
 import conch
-from conch import _habits, _link, _mux
+from conch._thread import _habits
+from conch._wire import _link, _mux
 
 BINARY = os.environ.get("CONCH_BINARY")
 DEEP = os.environ.get("CONCH_TESTS") == "deep"

@@ -9,7 +9,7 @@ import pytest
 from peers import LONG
 
 import conch
-from conch import _address, _cluster
+from conch._wire import _address, _cluster
 
 pytestmark = pytest.mark.transports("frames", "http")
 
@@ -181,7 +181,7 @@ def test_addresses_that_are_dead_or_silent_are_passed(cluster, proxy, connect, t
 
 
 def test_addresses_of_two_clusters(cluster, new_cluster, proxy, connect, name, monkeypatch):
-    monkeypatch.setattr("conch._cluster._SURVEY_TIME", 30)
+    monkeypatch.setattr("conch._wire._cluster._SURVEY_TIME", 30)
     stranger = new_cluster("abc")
     with pytest.raises(conch.OtherCluster, match="give only addresses of one cluster"):
         conch.Conch([cluster.addr["a"], stranger.addr["b"]])

@@ -11,7 +11,8 @@ import pytest
 from peers import claim_address, until
 
 import conch
-from conch import _arguments, _link
+from conch import _arguments
+from conch._wire import _link
 
 
 @pytest.mark.parametrize("wait", [-1, True])

@@ -10,7 +10,8 @@ import pytest
 from peers import LONG, SOON, is_taken, until
 
 import conch
-from conch import _candidacy, _candidate, _shutdown
+from conch import _candidate
+from conch._features import _candidacy, _shutdown
 
 each_way = pytest.mark.parametrize("way", ["stop", "close"])
 

@@ -14,7 +14,7 @@ import pytest
 from peers import LONG, ROOT, Cluster, until
 
 import conch
-from conch import _credential
+from conch._wire import _credential
 
 pytestmark = pytest.mark.transports("frames", "http")
 
@@ -155,8 +155,8 @@ def test_a_long_host_name_is_no_secret(credential):
         "conch-client-1.conch-client.billing-production.svc.cluster.example.invalid:7420",
         "conch-invite-nlb-0123456789abcdef.elb.ap-southeast-2.example.invalid:7420",
     ):
-        assert not conch._secret.is_in(addr)
-        assert conch._secret.is_in(f"{addr},{credential[:70]}")
+        assert not conch._wire._secret.is_in(addr)
+        assert conch._wire._secret.is_in(f"{addr},{credential[:70]}")
 
 
 def test_a_remote_client_is_not_told_to_start_a_peer(credential):

@@ -13,7 +13,8 @@ from peers import LONG, SOON, program, until
 from proxy import lose_call
 
 import conch
-from conch import _lines, _loop, _waiting
+from conch._client import _lines
+from conch._thread import _loop, _waiting
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ from kinds import each_kind
 from peers import LONG, SOON, until
 
 import conch
-from conch import _loop
+from conch._thread import _loop
 
 CLIENTS = [conch.Conch, conch.AsyncConch]
 

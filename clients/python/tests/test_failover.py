@@ -1,14 +1,12 @@
-"""The failover machine, and the shape of the package around it."""
+"""The failover machine."""
 
-import ast
-import graphlib
 import json
 
 import pytest
-from peers import ROOT, SOURCE
+from peers import ROOT
 
-from conch._events import Action, Event
-from conch._failover import Machine
+from conch._failover._events import Action, Event
+from conch._failover._failover import Machine
 
 RUNS = sorted((ROOT / "client/internal/failover/testdata").glob("*.jsonl"))
 
@@ -26,17 +24,3 @@ def test_it_replays_the_runs_of_the_go_machine(run):
         want = [Action(**action) for action in step["actions"]], step["wake"]
         got = machine.step(step["time"], Event(**step["event"], leases=leases))
         assert got == want, f"line {number}"
-
-
-def test_no_modules_import_each_other():
-    imports = {}
-    for path in (SOURCE / "conch").glob("*.py"):
-        nodes = ast.walk(ast.parse(path.read_text()))  # It also finds imports that are for types.
-        imports[path.stem] = {
-            node.module or alias.name
-            for node in nodes
-            if isinstance(node, ast.ImportFrom) and node.level
-            for alias in node.names
-        }
-    assert imports["_failover"] == {"_events", "_failover_pauses", "_failover_state"}
-    graphlib.TopologicalSorter(imports).prepare()

@@ -46,7 +46,7 @@ def test_first_calls_together(cluster, name, way):
 
 def test_threads_notice_a_fork_in_c_together(cluster, name):
     code = """
-from conch import _loop
+from conch._thread import _loop
 make, all_have_noticed, found = _loop._Thread, threading.Barrier(4), set()
 _loop._Thread = lambda: (all_have_noticed.wait(), make())[1]
 together(lambda: found.add(_loop._own()))

@@ -11,7 +11,8 @@ from kinds import each_kind
 from peers import SOON, SOURCE, until
 
 import conch
-from conch import _nested, _outage
+from conch._client import _outage
+from conch._features import _nested
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ import pytest
 from kinds import each_kind
 from peers import SOON, output, until
 
-from conch import _loop
+from conch._thread import _loop
 
 TAKE = ["lock(name)", "lock_all([name, name + '2'])"]
 

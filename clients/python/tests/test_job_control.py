@@ -11,8 +11,8 @@ from peers import SOURCE, output
 from proxy import lose_answer
 
 import conch
-from conch import _jobs
-from conch._protobuf import encode
+from conch._client import _jobs
+from conch._wire._protobuf import encode
 
 UTC = datetime.timezone.utc
 

@@ -11,7 +11,7 @@ from kinds import each_kind
 from peers import ROOT, SOURCE, until
 
 import conch
-from conch import _jobs
+from conch._client import _jobs
 
 # TestWarningsAboutStarts, in Go, describes these cases and runs them, too.
 STARTS = json.loads((ROOT / "internal/jobs/memo/testdata/starts.json").read_text())

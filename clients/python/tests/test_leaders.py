@@ -10,7 +10,7 @@ from peers import LONG, until
 from proxy import lose_call
 
 import conch
-from conch import _candidacy
+from conch._features import _candidacy
 
 
 def view(cluster, at):

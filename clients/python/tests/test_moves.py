@@ -9,8 +9,8 @@ from peers import LONG, SOON, until
 from proxy import lose_answer, lose_call
 
 import conch
-from conch import _http
-from conch._tenure import Tenure
+from conch._client._tenure import Tenure
+from conch._wire import _http
 
 pytestmark = pytest.mark.transports("frames", "http")
 

@@ -12,7 +12,9 @@ from test_credentials import founded
 from test_reservations import HOUR, SHORTEST, assert_free, assert_taken, await_renewal
 
 import conch
-from conch import _address, _http, _long_lease, _patience
+from conch._client import _patience
+from conch._features import _long_lease
+from conch._wire import _address, _http
 
 
 @pytest.fixture(scope="module")

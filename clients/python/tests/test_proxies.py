@@ -9,7 +9,9 @@ from peers import LONG, until
 from test_credentials import founded
 
 import conch
-from conch import _address, _client, _credential, _http, _link, _loop
+from conch._client import _client
+from conch._thread import _loop
+from conch._wire import _address, _credential, _http, _link
 
 NO_ROUTE = 404, b"404 page not found"
 

@@ -12,7 +12,9 @@ from proxy import lose_answer
 from test_credentials import founded
 
 import conch
-from conch import _clock, _jobs, _long_lease, _owner
+from conch import _clock
+from conch._client import _jobs
+from conch._features import _long_lease, _owner
 
 TTL = 3  # of a founded cluster
 SHORTEST = 4 * TTL

@@ -7,7 +7,8 @@ import pytest
 from peers import LONG, SOON, until
 
 import conch
-from conch import _loop, _several
+from conch import _several
+from conch._thread import _loop
 
 
 @pytest.fixture

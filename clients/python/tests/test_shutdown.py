@@ -66,7 +66,7 @@ print(leads.wait({SOON}))
 @each_library
 def test_close_waits_for_a_lead_in_another_greenlet(cluster, other, name, library):
     code = f"""
-conch._shutdown._CLOSE_WAIT = {SOON}
+conch._features._shutdown._CLOSE_WAIT = {SOON}
 def work(hold):
     leads.set()
     hold.wait()
@@ -119,7 +119,7 @@ leads.wait()
 
 def test_the_exit_does_not_release_under_a_slow_leader(cluster, other, name):
     code = """
-conch._shutdown.STOP_TIME = conch._shutdown._LAST_WAIT = 0.05
+conch._features._shutdown.STOP_TIME = conch._features._shutdown._LAST_WAIT = 0.05
 client.lead_in_background(name, lambda hold: (leads.set(), threading.Event().wait()))
 leads.wait()
 """
@@ -129,7 +129,7 @@ leads.wait()
 
 def test_a_process_that_outlives_its_main_thread_is_warned(cluster, other, name):
     code = """
-conch._shutdown.EXIT_PAUSE = 0
+conch._features._shutdown.EXIT_PAUSE = 0
 client.lead_in_background(name, lambda hold: (leads.set(), hold.wait()))
 leads.wait()
 threading.Thread(target=sys.stdin.read).start()
@@ -166,7 +166,7 @@ atexit.register(lambda: print(client.lock(name + "-last").release(), flush=True)
 options = {kind.arguments(name)}
 threading.Thread(target=lambda: client.{call}, daemon=True).start()
 input()
-conch._acquiring.EXIT_PAUSE = 600
+conch._client._acquiring.EXIT_PAUSE = 600
 """
     with other.lock(name), program(code, cluster.tcp["a"], name) as process:
         cluster.await_waiters(name, 1)
@@ -181,7 +181,7 @@ def test_the_exit_completes_the_release_of_a_long_lease(kind, cluster, other, na
     # The peer is frozen from the release until the exit has withdrawn the waiting requests.
     code = f"""
 import signal, time
-conch._loop._EXIT_TIME, conch._acquiring.EXIT_PAUSE = {SOON}, 600
+conch._thread._loop._EXIT_TIME, conch._client._acquiring.EXIT_PAUSE = {SOON}, 600
 peer, state = {cluster.processes["a"].pid}, client._client
 def thaw():
     while not state.withdrawals: time.sleep(0.01)
@@ -203,7 +203,7 @@ def test_a_request_is_repeated_if_the_process_outlasts_its_exit(cluster, other, 
 import atexit
 atexit.register(lambda: print("exiting") or waiter.join())
 {start()}
-conch._acquiring.EXIT_PAUSE = 0.01
+conch._client._acquiring.EXIT_PAUSE = 0.01
 waiter = threading.Thread(target=lambda: print(client.lock(name).release()), daemon=True)
 waiter.start()
 input()

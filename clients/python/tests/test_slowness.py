@@ -7,7 +7,7 @@ import pytest
 from peers import LONG, SOON
 
 import conch
-from conch import _acquiring
+from conch._client import _acquiring
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ import pytest
 from conftest import running
 
 import conch
-from conch._names import Names
+from conch._wire._names import Names
 
 pytestmark = pytest.mark.transports("frames", "http")
 
@@ -56,7 +56,7 @@ def test_the_files_of_a_kubernetes_secret(addr, certs, tmp_path, connect, monkey
         text = (certs / old).read_text().replace("\n", "\r\n")
         (tmp_path / new).write_bytes(text.encode("utf-8-sig"))
     monkeypatch.setenv("CONCH_TLS_CERT", str(tmp_path / "tls.crt"))
-    monkeypatch.setattr("conch._address.is_remote", lambda addr: True)
+    monkeypatch.setattr("conch._wire._address.is_remote", lambda addr: True)
     connect(addr).lock("invoice-8").release()
 
 

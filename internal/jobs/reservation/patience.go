@@ -3,7 +3,7 @@ package reservation
 import "time"
 
 // These limits say how long a holder waits during an outage. Scripts with timeouts depend on them.
-// The Python package has its limits in _patience.py.
+// The Python package has its limits in _client/_patience.py.
 const (
 	// ShortOutage covers the restart of a peer. It ends before cron's next minute, so that starts do
 	// not pile up.

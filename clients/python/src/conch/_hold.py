@@ -9,11 +9,13 @@ from datetime import date
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from . import _arguments, _exits, _green, _jobs, _loop
+from . import _arguments, _exits
 from ._arguments import Duration
 from ._base import UNFINISHED, BaseConch, BaseHold, Holding, leave
+from ._client import _jobs
+from ._client._jobs import DEFAULT_WAIT
 from ._errors import Forked, Lost
-from ._jobs import DEFAULT_WAIT
+from ._thread import _green, _loop
 
 Self = TypeVar("Self", bound="BlockingHold")
 

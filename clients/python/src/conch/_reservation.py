@@ -5,12 +5,12 @@ from __future__ import annotations
 import functools
 from collections.abc import Awaitable, Callable
 
-from . import _loop
 from ._arguments import Duration, end_of_wait, lock_name, plain, text
 from ._base import BaseConch, request_for
-from ._jobs import WAIT
-from ._nested import Request
-from ._owner import Owner, checked_length, checked_name, new_name
+from ._client._jobs import WAIT
+from ._features._nested import Request
+from ._features._owner import Owner, checked_length, checked_name, new_name
+from ._thread import _loop
 
 
 class _BaseReservation:

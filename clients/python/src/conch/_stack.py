@@ -22,8 +22,9 @@ def stack() -> Iterator[FrameType]:
 
 
 def is_foreign(frame: FrameType) -> bool:
-    """Report whether a frame runs code from outside this package."""
-    return frame.f_globals.get("__package__") != __package__
+    """Report whether a frame runs code from outside this package and its folders."""
+    package = frame.f_globals.get("__package__")
+    return not f"{package}.".startswith(f"{__package__}.")
 
 
 def may_enter_by_name(frame: FrameType) -> bool:

@@ -1,0 +1,1 @@
+"""The sessions, requests and holds of one client."""

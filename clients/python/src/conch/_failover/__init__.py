@@ -1,0 +1,1 @@
+"""The state machine that chooses a client's peer. It does no I/O, and reads no clock."""

@@ -1,0 +1,1 @@
+"""What is built on a client: job records, leaders, reservations, nesting and shutdown."""

@@ -1,0 +1,40 @@
+"""Gives what programs may pickle the same module name in every release.
+
+A pickle names the module of each class and function. With these names, stored pickles load, and so
+do this release's pickles in a program of 0.12 that shares a cache or a queue with it.
+"""
+
+import sys
+
+from . import _client
+from ._client._grant import Asked
+from ._features._history import Reserved, Run
+from ._features._leaders import Leader
+from ._features._records import Crontab, History, Job, Jobs, Pause, Pruned
+from ._wire._address import default_addr, process
+from ._wire._settings import Settings
+from ._wire._tls import TLS
+
+# The values under each name are all from one module.
+_NAMES: dict[str, list[object]] = {
+    "_address": [default_addr, process],
+    "_grant": [Asked],
+    "_history": [Reserved, Run],
+    "_leaders": [Leader],
+    "_records": [Crontab, History, Job, Jobs, Pause, Pruned],
+    "_settings": [Settings],
+    "_tls": [TLS],
+}
+
+
+def keep_module_names() -> None:
+    """Make the modules importable under the names in pickles, and put those into new pickles."""
+    for name, values in _NAMES.items():
+        alias = f"{__package__}.{name}"
+        sys.modules[alias] = sys.modules[values[0].__module__]
+        for value in values:
+            value.__module__ = alias
+
+    # Pickles of 0.3 look for Asked in _tenure, and those up to 0.11 for Settings in _client.
+    sys.modules[f"{__package__}._tenure"] = sys.modules[Asked.__module__]
+    vars(_client)["Settings"] = Settings
