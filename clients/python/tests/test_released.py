@@ -40,6 +40,13 @@ def test_released_errors_load():
         assert (type(error), str(error)) == (getattr(conch, type(error).__name__), "why")
 
 
+@pytest.mark.parametrize("name", ["conch._credential\nRefused", "conch._link\nForbidden"])
+def test_errors_of_private_subclasses_keep_their_names(name):
+    kind = pickle.loads(f"c{name}\n.".encode())
+    assert issubclass(kind, conch.ConchError)
+    assert name.encode() in pickle.dumps(kind("why"), 0)
+
+
 def test_released_clients_take_locks(local, name, tmp_path, monkeypatch):
     (tmp_path / "peer.sock").symlink_to(local.addr["a"].removeprefix("unix:"))
     monkeypatch.chdir(tmp_path)

@@ -12,15 +12,19 @@ from ._features._history import Reserved, Run
 from ._features._leaders import Leader
 from ._features._records import Crontab, History, Job, Jobs, Pause, Pruned
 from ._wire._address import default_addr, process
+from ._wire._credential import Refused
+from ._wire._link import Forbidden
 from ._wire._settings import Settings
 from ._wire._tls import TLS
 
 # The values under each name are all from one module.
 _NAMES: dict[str, list[object]] = {
     "_address": [default_addr, process],
+    "_credential": [Refused],
     "_grant": [Asked],
     "_history": [Reserved, Run],
     "_leaders": [Leader],
+    "_link": [Forbidden],
     "_records": [Crontab, History, Job, Jobs, Pause, Pruned],
     "_settings": [Settings],
     "_tls": [TLS],
