@@ -275,6 +275,37 @@ func TestRulesChange(t *testing.T) {
 	})
 }
 
+// The end of a wait names the holder only while the rules allow that wait.
+func TestRulesHideHolderFromWaiter(t *testing.T) {
+	t.Parallel()
+	for _, allowed := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			r := obey(t, New(env.Open(join(t))), rule("anyone", "*", "take"))
+			defer r.end()
+			holder, waiter := r.open(report), r.open(other)
+			const label = "billing-1"
+			if w := r.as(report, "Locks/Acquire", fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x", "label": %q}`, holder, label)); w.Code != http.StatusOK {
+				t.Fatal(w.Body)
+			}
+			answer := make(chan *httptest.ResponseRecorder)
+			go func() {
+				answer <- r.as(other, "Locks/Acquire", fmt.Sprintf(`{"session": %q, "requestId": "1", "lock": "x"}`, waiter))
+			}()
+			synctest.Wait()
+
+			if !allowed {
+				r.change(rule("anyone", "y", "take"))
+			}
+			cancelled := r.as(other, "Locks/Cancel", fmt.Sprintf(`{"session": %q, "requestId": "1"}`, waiter))
+			for _, w := range []*httptest.ResponseRecorder{cancelled, <-answer} {
+				if strings.Contains(w.Body.String(), label) != allowed {
+					t.Errorf("a waiter with allowed=%t is told %s", allowed, w.Body)
+				}
+			}
+		})
+	}
+}
+
 // At a unix socket a program is the user that the kernel names, over HTTP/2 and by the short
 // way of package client.
 func TestUserAtSocket(t *testing.T) {
