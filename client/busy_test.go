@@ -55,3 +55,33 @@ func stopUnderRequests(t *testing.T, random *rand.Rand) {
 	stop()
 	replicas.Wait()
 }
+
+// The round trip that a stopping peer allows for some requests does not shorten the time for which its other
+// holds survive the restart.
+func TestBusyStopLeavesWholeLease(t *testing.T) {
+	const ttl = 30 * time.Second
+	const whole = ttl*5/6 - ttl/60 // A lease is renewed after a sixth, and the hold ends a little early.
+	for name, delayStop := range map[string]func(context.Context, conch.Locks){
+		"waiter":   func(ctx context.Context, at conch.Locks) { go func() { _, _ = at.Mutex("x").Lock(ctx) }() },
+		"new hold": func(ctx context.Context, at conch.Locks) { must(at.Mutex("y").Lock(ctx)) },
+	} {
+		for held := ttl; held < ttl+ttl/6; held += ttl / 30 {
+			t.Run(fmt.Sprint(name, " after ", held), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					cluster := conchtest.New(t, 3, func(c *conch.Config) { c.TTL = ttl })
+					hold := must(cluster.Client("a").Mutex("x").Lock(t.Context()))
+					<-time.After(held)
+					delayStop(t.Context(), cluster.Client("a"))
+					<-time.After(100 * time.Millisecond)
+
+					cluster.Stop("a")
+					stopped := time.Now()
+					<-hold.Context().Done()
+					if left := time.Since(stopped); left < whole {
+						t.Errorf("the hold ends %s after the stop", left)
+					}
+				})
+			})
+		}
+	}
+}

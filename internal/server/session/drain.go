@@ -78,16 +78,21 @@ func (t *Table) Stop() {
 	movable := t.cfg.Queue.Movable() == nil
 	t.mu.Lock()
 	t.stopped, t.movable = true, movable
+	now := t.cfg.Clock()
 	var calls []*call
 	unleased, ticketed := make(map[*request]*Session), make(map[*request]*Session)
 	for _, s := range t.byID {
 		for _, r := range s.requests {
 			calls = append(calls, r.waiting...)
 			r.waiting = nil
+			delaysStop := r.Ticket == "" || r.leaseEnd == 0 || t.ticketArrives(r) > now
+			if delaysStop {
+				t.carried = now.Add(t.roundTrip())
+			}
 			if r.leaseEnd == 0 {
 				s.remove(r)
 				unleased[r] = s
-				t.settled = t.cfg.Clock().Add(t.roundTrip())
+				t.settled = now.Add(t.roundTrip())
 			} else if r.Ticket != "" {
 				ticketed[r] = s
 			}
@@ -113,16 +118,27 @@ func (t *Table) roundTrip() algo.Duration {
 // maxRoundTrip is below drainQuiet, so that Drain never warns of this wait.
 const maxRoundTrip = 1500 * time.Millisecond
 
+// ticketArrives returns when the client must have the ticket of a hold. The caller holds table.mu.
+func (t *Table) ticketArrives(r *request) algo.Instant {
+	if r.issued == 0 {
+		return 0
+	}
+	return r.issued.Add(t.roundTrip())
+}
+
 // letGoForStop lets a hold go as soon as its client must have the ticket. A client that unlocks before
 // the ticket arrives can free the lock only at this peer, and only while this peer carries the hold.
+//
+// While other requests delay the stop by a round trip, the hold is still renewed. Its client may have no
+// other peer, and then needs the whole lease for the restart.
 func (s *Session) letGoForStop(r *request) {
 	t := s.table
 	t.mu.Lock()
-	issued := r.issued
+	until := max(t.carried, t.ticketArrives(r))
 	t.mu.Unlock()
 
-	left := issued.Add(t.roundTrip()).Sub(t.cfg.Clock())
-	if issued == 0 || left <= 0 {
+	left := until.Sub(t.cfg.Clock())
+	if left <= 0 {
 		s.letGo(r, reasonStop)
 		return
 	}

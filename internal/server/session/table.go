@@ -29,7 +29,7 @@ type Config struct {
 	// per million.
 	Drift int64
 	// MayTake reports whether the owner of a session may take a lock. It is asked when a request
-	// arrives, and again when it is granted. Refuse returns the error for a request that fails
+	// arrives, and again when its wait ends. Refuse returns the error for a request that fails
 	// for this reason.
 	MayTake func(owner rules.Identity, lock string) bool
 	Refuse  func(owner rules.Identity, lock string) error
@@ -59,6 +59,7 @@ type Table struct {
 	stopped  bool         // Stop was called.
 	movable  bool         // Holds could have tickets when Stop was called.
 	settled  algo.Instant // Until then, a lock may still arrive for a request that Stop has ended.
+	carried  algo.Instant // Until then, holds with tickets are renewed in spite of Stop.
 	outlived algo.Instant // No lease of a hold with a ticket lasts longer.
 }
 
