@@ -40,7 +40,9 @@ def test_released_errors_load():
         assert (type(error), str(error)) == (getattr(conch, type(error).__name__), "why")
 
 
-@pytest.mark.parametrize("name", ["conch._credential\nRefused", "conch._link\nForbidden"])
+@pytest.mark.parametrize(
+    "name", ["conch._credential\nRefused", "conch._link\nForbidden", "conch._waiting\nInterrupted"]
+)
 def test_errors_of_private_subclasses_keep_their_names(name):
     kind = pickle.loads(f"c{name}\n.".encode())
     assert issubclass(kind, conch.ConchError)

@@ -11,6 +11,7 @@ from ._client._grant import Asked
 from ._features._history import Reserved, Run
 from ._features._leaders import Leader
 from ._features._records import Crontab, History, Job, Jobs, Pause, Pruned
+from ._thread._waiting import Interrupted
 from ._wire._address import default_addr, process
 from ._wire._credential import Refused
 from ._wire._link import Forbidden
@@ -28,6 +29,7 @@ _NAMES: dict[str, list[object]] = {
     "_records": [Crontab, History, Job, Jobs, Pause, Pruned],
     "_settings": [Settings],
     "_tls": [TLS],
+    "_waiting": [Interrupted],
 }
 
 
