@@ -11,34 +11,7 @@ func relay() *Primer {
 			"so here it is only lent: a majority of the voters grants it for a limited time, the lease. (Unless configured " +
 			"otherwise, every peer is a voter.) The life of one token is a term. When a lease runs out, the voters start " +
 			"a new term with a new token.",
-		Rules: []Rule{
-			{"Request", "A peer that wants to enter stamps its request and sends REQUEST to all other peers. Every peer " +
-				"remembers the open requests. A peer that gives up sends CANCEL.", Lines{
-				Events:   []trace.Kind{trace.Request, trace.Cancel},
-				Sends:    []string{"request", "cancel"},
-				Receives: []string{"request", "cancel"},
-			}},
-			{"Vote", "Each voter has one vote. If the vote is free, the voter lends it to the oldest request that it " +
-				"knows, for one lease: VOTE. The peer that collects a majority creates the token and enters.",
-				Lines{Events: []trace.Kind{trace.Enter}, Sends: []string{"vote"}, Receives: []string{"vote"}}},
-			{"Break ties", "If an older request arrives after a voter has voted, the voter asks for its vote back: INQUIRE. " +
-				"A peer that has not won returns it: YIELD. So a split vote cannot cause a deadlock.",
-				Lines{Sends: []string{"inquire", "yield"}, Receives: []string{"inquire", "yield"}}},
-			{"Hand over", "A peer that leaves sends TOKEN to the oldest waiting request, with the rest of the lease. The " +
-				"receiver enters at once, without a new vote.",
-				Lines{Events: []trace.Kind{trace.Enter, trace.Exit}, Sends: []string{"token"}, Receives: []string{"token"}}},
-			{"Renew", "The peer that has the token extends the lease in time: it sends RENEW to the voters, and needs " +
-				"RENEWED from a majority. If nobody has wanted the token for a while, the peer destroys it and frees the " +
-				"votes: RELEASE.", Lines{
-				Events:   []trace.Kind{trace.Extend},
-				Sends:    []string{"renew", "renewed", "release"},
-				Receives: []string{"renew", "renewed", "release"},
-			}},
-			{"Expire", "When a lease runs out, its holder leaves and the votes are free again. No message is needed: " +
-				"each side uses its own clock. A voter that restarts after a crash does not vote for the length of one lease, " +
-				"since it may have forgotten a vote. With Serf, new voters wait that long, too.",
-				Lines{Events: []trace.Kind{trace.Lost}}},
-		},
+		Rules:     relayRules(),
 		Functions: []string{"candidate.ask", "Voter.voteFor", "Voter.inquire", "owner.pass", "owner.renew", "lock.expire"},
 		Suits: "Any majority of the voters can grant the lock, so no server is needed (R1). The single token of a term gives " +
 			"safety (R2), and passing it to the oldest request gives liveness (R3), which the leases preserve even if a " +
@@ -82,5 +55,36 @@ func relay() *Primer {
 			"message RelayToken { Stamp term = 1; uint64 number = 2; uint64 ceiling = 3; ... }",
 			"message Stamp { uint64 time = 1; string peer = 2; uint64 incarnation = 3; }",
 		},
+	}
+}
+
+func relayRules() []Rule {
+	return []Rule{
+		{"Request", "A peer that wants to enter stamps its request and sends REQUEST to all other peers. Every peer " +
+			"remembers the open requests. A peer that gives up sends CANCEL.", Lines{
+			Events:   []trace.Kind{trace.Request, trace.Cancel},
+			Sends:    []string{"request", "cancel"},
+			Receives: []string{"request", "cancel"},
+		}},
+		{"Vote", "Each voter has one vote. If the vote is free, the voter lends it to the oldest request that it " +
+			"knows, for one lease: VOTE. The peer that collects a majority creates the token and enters.",
+			Lines{Events: []trace.Kind{trace.Enter}, Sends: []string{"vote"}, Receives: []string{"vote"}}},
+		{"Break ties", "If an older request arrives after a voter has voted, the voter asks for its vote back: INQUIRE. " +
+			"A peer that has not won returns it: YIELD. So a split vote cannot cause a deadlock.",
+			Lines{Sends: []string{"inquire", "yield"}, Receives: []string{"inquire", "yield"}}},
+		{"Hand over", "A peer that leaves sends TOKEN to the oldest waiting request, with the rest of the lease. The " +
+			"receiver enters at once, without a new vote.",
+			Lines{Events: []trace.Kind{trace.Enter, trace.Exit}, Sends: []string{"token"}, Receives: []string{"token"}}},
+		{"Renew", "The peer that has the token extends the lease in time: it sends RENEW to the voters, and needs " +
+			"RENEWED from a majority. If nobody has wanted the token for a while, the peer destroys it and frees the " +
+			"votes: RELEASE.", Lines{
+			Events:   []trace.Kind{trace.Extend},
+			Sends:    []string{"renew", "renewed", "release"},
+			Receives: []string{"renew", "renewed", "release"},
+		}},
+		{"Expire", "When a lease runs out, its holder leaves and the votes are free again. No message is needed: " +
+			"each side uses its own clock. A voter that restarts after a crash does not vote for the length of one lease, " +
+			"since it may have forgotten a vote. With Serf, new voters wait that long, too.",
+			Lines{Events: []trace.Kind{trace.Lost}}},
 	}
 }
