@@ -2,6 +2,7 @@
 
 import asyncio
 import importlib
+import inspect
 import io
 import json
 import pickle
@@ -13,6 +14,7 @@ import released
 from peers import output
 
 import conch
+from conch._wire._credential import Foreign, Refused
 
 RELEASE = json.loads((Path(__file__).parent / "testdata/0.12.json").read_text())
 PICKLES = {name: text.encode("latin-1") for name, text in RELEASE["pickles"].items()}
@@ -47,6 +49,11 @@ def test_errors_of_private_subclasses_keep_their_names(name):
     kind = pickle.loads(f"c{name}\n.".encode())
     assert issubclass(kind, conch.ConchError)
     assert name.encode() in pickle.dumps(kind("why"), 0)
+
+
+def test_a_foreign_certificate_is_pickled_as_the_released_refusal():
+    loaded = pickle.loads(pickle.dumps(Foreign("why")))
+    assert (type(loaded), str(loaded)) == (Refused, "why")
 
 
 def test_released_clients_take_locks(local, name, tmp_path, monkeypatch):
@@ -97,3 +104,10 @@ def test_new_pickles_name_the_released_modules():
 
 def test_annotations_resolve_under_the_released_module_names():
     assert typing.get_type_hints(conch.Jobs)["jobs"] == list[conch.Job]
+
+
+def test_public_classes_show_their_source():
+    for name in conch.__all__:
+        kind = getattr(conch, name)
+        if inspect.isclass(kind):
+            assert f"class {kind.__name__}" in inspect.getsource(kind)

@@ -39,8 +39,16 @@ def keep_module_names() -> None:
         alias = f"{__package__}.{name}"
         sys.modules[alias] = sys.modules[values[0].__module__]
         for value in values:
-            value.__module__ = alias
+            _set_module(value, alias)
 
     # Pickles of 0.3 look for Asked in _tenure, and those up to 0.11 for Settings in _client.
     sys.modules[f"{__package__}._tenure"] = sys.modules[Asked.__module__]
     vars(_client)["Settings"] = Settings
+
+
+def _set_module(value: object, module: str) -> None:
+    """Set __module__, but keep the line number for inspect.getsource, which Python 3.13 deletes."""
+    line = vars(value).get("__firstlineno__")
+    value.__module__ = module
+    if line:
+        value.__firstlineno__ = line  # type: ignore[attr-defined]
