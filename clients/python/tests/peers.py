@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import random
+import signal
 import socket
 import subprocess
 import sys
@@ -84,7 +85,10 @@ class Cluster:
         return self.run("status", at=name).returncode == 0
 
     def signal(self, name, number):
-        self.processes[name].send_signal(number)
+        process = self.processes[name]
+        process.send_signal(number)
+        if number == signal.SIGSTOP:  # The peer may answer until all its threads have stopped.
+            os.waitpid(process.pid, os.WUNTRACED)
 
     def stop(self):
         for process in self.processes.values():

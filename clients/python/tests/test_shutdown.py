@@ -63,6 +63,30 @@ print(leads.wait({SOON}))
     other.lock(name, SOON).release()
 
 
+def test_the_exit_waits_for_the_thread_of_a_stopped_candidate(cluster, name):
+    last = "import atexit; atexit.register(lambda: print(thread.is_alive()))"
+    code = """
+joined = threading.Event()
+class Lingering(threading.Thread):
+    def run(self):
+        super().run()
+        joined.wait()
+    def join(self, timeout=None):
+        joined.set()
+        super().join(timeout)
+def work(hold):
+    global thread
+    thread = threading.current_thread()
+    leads.set()
+    hold.wait()
+client.lock(name).release()  # The package's own thread starts here.
+threading.Thread = Lingering
+candidate = client.lead_in_background(name, work)
+leads.wait()
+"""
+    assert output(last + start() + code, cluster.addr["a"], name) == "False\n"
+
+
 @each_library
 def test_close_waits_for_a_lead_in_another_greenlet(cluster, other, name, library):
     code = f"""
@@ -187,12 +211,16 @@ def thaw():
     while not state.withdrawals: time.sleep(0.01)
     os.kill(peer, signal.SIGCONT)
 hold = client.lock(name, **{kind.arguments(name)})
-os.kill(peer, signal.SIGSTOP)
+input("holds\\n")
 for work in thaw, hold.release: threading.Thread(target=work, daemon=True).start()
 while not state.lines._requests: time.sleep(0.01)
 """
     try:
-        assert output(start() + code, cluster.addr["a"], name) == ""
+        with program(start() + code, cluster.addr["a"], name) as holder:
+            assert holder.stdout.readline() == "holds\n"
+            cluster.signal("a", signal.SIGSTOP)
+            print(file=holder.stdin, flush=True)
+            assert holder.stdout.read() == ""
     finally:
         cluster.signal("a", signal.SIGCONT)
     other.lock(name, SOON).release()

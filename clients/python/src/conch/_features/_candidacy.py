@@ -11,6 +11,7 @@ import contextlib
 import enum
 import functools
 import os
+import threading
 import weakref
 from collections.abc import Awaitable, Callable
 from typing import cast
@@ -60,6 +61,7 @@ class Candidacy:
         self.want, self.place = want, place
         self.lock: str = want["lock"]
         self.in_background = place is not Place.CALLER
+        self.thread: threading.Thread | None = None  # It was started for this candidacy.
         self._stopped = False
         self._runner: object = None  # This thread or task calls the function.
         self.begin(client)

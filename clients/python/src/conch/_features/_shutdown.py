@@ -70,12 +70,19 @@ def _after_main_thread() -> None:
 
 
 def _before_exit() -> None:
-    async def stop(by: object) -> None:
-        await _stop(_in_background(), by)
+    async def stop(by: object) -> list[threading.Thread]:
+        own = _in_background()
+        await _stop(own, by)
         await withdraw_requests()  # This comes last, because a leader may need locks to end.
+        return [c.thread for c in own if c.thread and not c.is_active()]
 
-    if _loop.has_started():
-        _loop.run(functools.partial(stop, caller(blocks=True)))
+    if not _loop.has_started():
+        return
+    ending = _loop.run(functools.partial(stop, caller(blocks=True)))
+
+    # Python ends a daemon thread wherever it is. In a greenlet, that can abort the process.
+    for thread in ending:
+        thread.join(_LAST_WAIT)
 
 
 def _in_background() -> list[Candidacy]:

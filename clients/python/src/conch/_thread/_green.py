@@ -86,13 +86,19 @@ _candidates: weakref.WeakSet[Any] = weakref.WeakSet()
 _wakers: set[Callable[[], object]] = set()  # Each ends the wait of a candidate under gevent.
 
 
-def start_candidate(work: Callable[[], object], name: str) -> None:
-    """Start a daemon thread for the program's own code, or a greenlet if threads are patched."""
+def start_candidate(work: Callable[[], object], name: str) -> threading.Thread | None:
+    """Start a daemon thread for the program's own code, and return that thread.
+
+    If threads are patched, start a greenlet instead, and return None.
+    """
     green = _gevent() or _eventlet()
     if green and _has_green_threads():  # A patched Thread prints a KeyError in a forked child.
         _candidates.add(green.spawn(work))
-    else:
-        threading.Thread(target=work, name=name, daemon=True).start()
+        return None
+
+    thread = threading.Thread(target=work, name=name, daemon=True)
+    thread.start()
+    return thread
 
 
 @contextlib.contextmanager
