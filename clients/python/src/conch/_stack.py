@@ -34,5 +34,6 @@ def may_enter_by_name(frame: FrameType) -> bool:
         previous, current = (dis.opname[code.co_code[frame.f_lasti - back]] for back in (2, 0))
         # From Python 3.14 on, a with statement loads the method and makes an ordinary call.
         at_with = current.endswith("_WITH") or previous == "LOAD_SPECIAL"
-        return not at_with and not {"__enter__", "__aenter__"}.isdisjoint(code.co_names)
+        names = code.co_names + code.co_consts  # From Python 3.15 on, ExitStack passes a string.
+        return not at_with and not {"__enter__", "__aenter__"}.isdisjoint(names)
     return True
