@@ -185,9 +185,19 @@ func TestStatedBandwidth(t *testing.T) {
 		"holds":  func(s *sites) { s.hold("a", 1000) },
 		"leases": func(s *sites) { s.hold("a", 200, conch.WithLease(20*time.Second)) },
 
-		"readers of a client": func(s *sites) { s.read(s.Client("a"), 1000) },
-		// The last reader takes the token away, so the others must ask for time themselves.
-		"readers at a peer": func(s *sites) { s.read(s.Peer("a"), 999); s.read(s.Peer("b"), 1) },
+		"readers of a client": func(s *sites) {
+			s.read(s.Client("a"), 1000)
+			s.watch(10 * time.Second) // The readers have entered within one instant, and now get their tickets.
+		},
+		"idle readers at a peer": func(s *sites) {
+			s.read(s.Peer("a"), 999)
+			s.read(s.Peer("b"), 1) // It takes the token away, so each of the others asks for time once.
+			s.watch(10 * time.Second)
+		},
+		"readers at a peer that loses the token": func(s *sites) { // They count double.
+			s.read(s.Peer("a"), 500)
+			s.read(s.Peer("b"), 1)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			atSites(t, 3, 3, func(s *sites) {
