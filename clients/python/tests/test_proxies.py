@@ -135,6 +135,40 @@ def test_a_foreign_certificate_is_final_beside_a_live_session(invited, connect, 
         next(client.watch_leader(name))
 
 
+def let_pass(monkeypatch, seconds):
+    """Advance the clock by which refusals are measured, and leave the leases alone."""
+    earlier = _credential.now
+    monkeypatch.setattr(_credential, "now", lambda: earlier() + seconds)
+
+
+def test_each_reload_of_a_proxy_gets_its_own_doubt(invited, connect, monkeypatch, name):
+    proxy = Passthrough(monkeypatch)
+    client = connect(credential=invited[1])
+    proxy.has_routes = False
+    for pause in 0, 3600, 40:
+        let_pass(monkeypatch, pause)
+        with pytest.raises(conch.NoPeer, match="not of the cluster"):
+            client.leader(name)
+
+    let_pass(monkeypatch, 40)
+    with pytest.raises(conch.Denied, match="not of the cluster"):
+        client.leader(name)
+
+
+def test_rare_calls_learn_of_a_foreign_certificate_that_stays(invited, connect, monkeypatch, name):
+    proxy = Passthrough(monkeypatch)
+    client = connect(credential=invited[1], eager=True)
+    hold = client.lock(name)
+    proxy.restart()
+    with pytest.raises(conch.Lost):
+        until(hold.check)
+
+    for call in client.leader, client.lock, client.leader:
+        let_pass(monkeypatch, 3600)
+        with pytest.raises(conch.Denied, match="not of the cluster"):
+            call(name)
+
+
 @pytest.mark.parametrize("is_remote", [False, True])
 def test_a_silent_handshake_with_another_machine_names_the_mtu(invited, monkeypatch, is_remote):
     monkeypatch.setattr(_address, "is_remote", lambda addr: is_remote)

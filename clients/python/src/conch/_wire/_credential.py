@@ -181,11 +181,16 @@ class Refusals:
     """Measures for how long the credential has been refused."""
 
     def __init__(self) -> None:
-        self._since = math.inf
+        self._since = self._latest = math.inf
 
     def add(self) -> None:
         """Record a refusal."""
-        self._since = min(self._since, now())
+        self._latest = now()
+        self._since = min(self._since, self._latest)
+
+    def are_stale(self) -> bool:
+        """Report whether the latest refusal is so old that the next belongs to another restart."""
+        return now() - self._latest > _DOUBT_TIME
 
     def are_final(self) -> bool:
         """Report whether the refusals have lasted for longer than a restart takes."""

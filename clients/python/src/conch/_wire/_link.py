@@ -319,6 +319,8 @@ class Link:
         """
         if not self.adopted or not isinstance(refused, _credential.Foreign):
             return refused
+        if self._foreign.are_stale():
+            self._foreign = _credential.Refusals()
         self._foreign.add()
         if self._foreign.are_final():
             return refused
