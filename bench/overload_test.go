@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -115,7 +117,10 @@ func BenchmarkScaleOverload(b *testing.B) {
 		n := max(capacity*percent/100-first, 1)
 		late := start(n, arrival/perProcess)
 		late.ask(b, "want")
+		opened := make(chan sample)
+		go func() { opened <- openSessions(b, s.ports[0], 4*conch.DefaultTTL) }()
 		refusals := refusals(b, s.ports[0], 4*conch.DefaultTTL)
+		sessions := <-opened
 		all := append(early, late...).total(b)
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(100/float64(1+spinners), "%-of-a-core")
@@ -128,11 +133,47 @@ func BenchmarkScaleOverload(b *testing.B) {
 		if len(refusals) > 0 {
 			refusals.report(b, "refusal-")
 		}
+		if len(sessions) > 0 {
+			sessions.report(b, "session-")
+		}
 	})
 }
 
+// openSessions lets five new clients a second connect to a peer for a while, and returns how long each
+// one has waited for its session. A slow answer does not delay the next client.
+func openSessions(b *testing.B, addr string, d time.Duration) (times sample) {
+	b.Helper()
+	var clients sync.WaitGroup
+	var mu sync.Mutex
+	for end := time.Now().Add(d); time.Now().Before(end); <-time.After(200 * time.Millisecond) {
+		clients.Go(func() {
+			took, err := openSession(b.Context(), addr)
+			if err != nil {
+				b.Log("a new client gets no session:", err)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			times = append(times, took)
+		})
+	}
+	clients.Wait()
+	return times
+}
+
+// openSession returns how long a new connection takes to get a session, or to fail.
+func openSession(ctx context.Context, addr string) (time.Duration, error) {
+	wire, err := local.Dial(addr, nil)
+	if err != nil {
+		return 0, err
+	}
+	defer wire.Close()
+	began := time.Now()
+	_, err = conchv1connect.NewLocksClient(connect.NewClient(wire)).Open(ctx, new(conchv1.OpenRequest))
+	return time.Since(began), err
+}
+
 // refusals asks a peer for free locks for a while, and returns how long each refusal took. It makes
-// the calls itself, because package client would repeat them, and reports how long it took to connect.
+// the calls itself, because package client would repeat them.
 func refusals(b *testing.B, addr string, d time.Duration) (times sample) {
 	b.Helper()
 	wire, err := local.Dial(addr, nil)
@@ -148,7 +189,6 @@ func refusals(b *testing.B, addr string, d time.Duration) (times sample) {
 		<-time.After(d - time.Since(began))
 		return nil
 	}
-	b.ReportMetric(float64(time.Since(began).Milliseconds()), "connect-ms")
 	for i, end := 0, time.Now().Add(d); time.Now().Before(end); i++ {
 		began, name := time.Now(), fmt.Sprint("one-more-", i)
 		_, err := calls.Acquire(b.Context(), &conchv1.AcquireRequest{Session: opened.GetSession(), RequestId: name, Lock: name})

@@ -74,8 +74,16 @@ func TestMetric(t *testing.T) {
 	}
 }
 
+func TestLargeNumbersHaveCommas(t *testing.T) {
+	for x, want := range map[float64]string{1040: "1,000", 90926: "90,900", 1347087: "1,347,100"} {
+		if got := number(x); got != want {
+			t.Errorf("number(%v) = %q, want %q", x, got, want)
+		}
+	}
+}
+
 func TestOverloadHasASpread(t *testing.T) {
-	times := []string{"30 connect-ms", "1300 connect-ms", "", "8 connect-ms", "20 connect-ms"}
+	times := []string{"1300 session-p50-us", "", "8 session-p50-us"}
 	table := scale(func(benchmark string) string {
 		if benchmark != "Overload/percent=200" {
 			return ""
@@ -84,7 +92,7 @@ func TestOverloadHasASpread(t *testing.T) {
 		times = times[1:]
 		return output
 	})
-	for _, want := range []string{"can carry: lost | 0 |", "has a session | 30 (8 to 1,300); failed in 1 of 5 runs |"} {
+	for _, want := range []string{"can carry: lost | 0 |", "has a session, median | 1,300 (8 to 1,300); failed in 1 of 3 runs |"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("no %q in\n%s", want, table)
 		}

@@ -142,7 +142,8 @@ var scaleMetrics = []metric{
 	{"the same with 2,000 on two cores: lost", "Crash/cores=2/clients=2000", "lost"},
 	{"twice as many programs as their peer can carry: lost", "Overload/percent=200", "lost"},
 	{"the same: µs until a new request is refused, median", "Overload/percent=200", "refusal-p50-us"},
-	{"the same: ms until a new program has a session", "Overload/percent=200", "connect-ms"},
+	{"the same: µs until a new program has a session, median", "Overload/percent=200", "session-p50-us"},
+	{"the same, 99th percentile", "Overload/percent=200", "session-p99-us"},
 	{"5,000 programs that lock as fast as they can: holds that 100 quiet ones lose", "Busy/clients=5000", "lost-quiet"},
 	{"the same: holds that the busy ones lose", "Busy/clients=5000", "lost-busy"},
 }
@@ -161,11 +162,10 @@ func runScale(benchmark string) string {
 	return string(out)
 }
 
-// runsOf returns how often a benchmark runs. That of an overload times only one new session in
-// each run, and that time varies widely.
+// runsOf returns how often a benchmark runs. The times of an overloaded peer vary widely between runs.
 func runsOf(benchmark string) int {
 	if strings.HasPrefix(benchmark, "Overload/") {
-		return 5
+		return 3
 	}
 	return 1
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 // The figures, as the tables call them.
@@ -103,8 +105,7 @@ func spread(list []float64, unit float64) string {
 func number(x float64) string {
 	switch {
 	case x >= 1000:
-		s := fmt.Sprintf("%.0f", x/100)
-		return s[:len(s)-1] + "," + s[len(s)-1:] + "00"
+		return humanize.Comma(100 * int64(math.RoundToEven(x/100)))
 	case x >= 10 || x == math.Trunc(x):
 		return fmt.Sprintf("%.0f", x)
 	case x >= 0.1:
