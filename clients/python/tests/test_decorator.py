@@ -7,18 +7,12 @@ import inspect
 
 import pytest
 from kinds import each_kind
-from peers import LONG, SOON, until
+from peers import LONG, SOON, is_taken, until
 
 import conch
 from conch._thread import _loop
 
 CLIENTS = [conch.Conch, conch.AsyncConch]
-
-
-def is_taken(client, name):
-    with contextlib.suppress(conch.NotAcquired), client.lock(name, 0):
-        return False
-    return True
 
 
 def lose_all(client):
