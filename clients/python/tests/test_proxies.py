@@ -1,5 +1,6 @@
 """Proxies that restart, and networks that let only small packets through."""
 
+import asyncio
 import contextlib
 import socket
 import ssl
@@ -9,7 +10,7 @@ from peers import LONG, until
 from test_credentials import founded
 
 import conch
-from conch._client import _client
+from conch._client import _client, _session
 from conch._thread import _loop
 from conch._wire import _address, _credential, _http, _link
 
@@ -153,6 +154,37 @@ def test_each_reload_of_a_proxy_gets_its_own_doubt(invited, connect, monkeypatch
     let_pass(monkeypatch, 40)
     with pytest.raises(conch.Denied, match="not of the cluster"):
         client.leader(name)
+
+
+def test_a_restart_after_a_reload_ends_no_waiter(invited, connect, monkeypatch, background, name):
+    cluster, credential = invited
+    blocker = connect(cluster.addr["a"]).lock(name)
+    proxy = Passthrough(monkeypatch)
+    client = connect(credential=credential)
+    waiter = background(client.lock, name)
+    cluster.await_waiters(name, 1)
+    keep_alive, answers = _session.Session.keep_alive, []
+
+    async def late(session, link, *args, **options):
+        """Hold the answers back until the search has met the proxy's certificate twice."""
+        answer = await keep_alive(session, link, *args, **options)
+        if not link.target.addr.startswith("unix:"):
+            while proxy.refusals < 2:
+                await asyncio.sleep(0.01)
+            answers.append(answer)
+        return answer
+
+    proxy.has_routes = False
+    monkeypatch.setattr(_session.Session, "keep_alive", late)
+    until(lambda: len(answers) > 2)
+
+    let_pass(monkeypatch, 3600)
+    earlier = proxy.refusals
+    proxy.restart()
+    until(lambda: waiter.done() or proxy.refusals > earlier + 4)
+    proxy.has_routes = True
+    blocker.release()
+    waiter.result(LONG).release()
 
 
 def test_rare_calls_learn_of_a_foreign_certificate_that_stays(invited, connect, monkeypatch, name):

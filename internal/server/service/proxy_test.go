@@ -28,6 +28,22 @@ type tlsProxy struct {
 	mu       sync.Mutex
 	unrouted bool
 	conns    []net.Conn
+	stalled  time.Time // Until then, the proxy holds back what the peers send.
+}
+
+// proxied is a client's connection through a tlsProxy.
+type proxied struct {
+	net.Conn
+	proxy *tlsProxy
+}
+
+func (c proxied) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.proxy.mu.Lock()
+	wait := time.Until(c.proxy.stalled)
+	c.proxy.mu.Unlock()
+	<-time.After(wait)
+	return n, err
 }
 
 // ownPort is where a tlsProxy sends the connections for which it has no route.
@@ -67,19 +83,34 @@ func (p *tlsProxy) dial(ctx context.Context, network, addr string) (net.Conn, er
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if addr == ownPort {
+		return conn, nil
+	}
 	p.conns = append(p.conns, conn)
-	return conn, nil
+	return proxied{conn, p}, nil
 }
 
 // restart breaks all connections. The proxy then has no routes for a while.
 func (p *tlsProxy) restart(unrouted time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.unrouted = true
 	for _, conn := range p.conns {
 		_ = conn.Close()
 	}
+	p.dropRoutes(unrouted)
+}
 
+// reload keeps the connections, but stalls them. The routes return a second after the stall has ended.
+func (p *tlsProxy) reload(stall time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stalled = time.Now().Add(stall)
+	p.dropRoutes(stall + time.Second)
+}
+
+// dropRoutes makes the proxy answer new connections itself for a while. The caller holds p.mu.
+func (p *tlsProxy) dropRoutes(unrouted time.Duration) {
+	p.unrouted = true
 	time.AfterFunc(unrouted, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -152,6 +183,29 @@ func TestProxyRestartEndsNoWaiterOrWatch(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestProxyRestartAfterAReloadEndsNoWaiter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, ctx := newTLSProxy(newPinned(t).start("a")), t.Context()
+		blocker := sure(p.peers["a"].Mutex("x").Lock(ctx))(t)
+		results := wait(ctx, p.client(client.Config{Credential: p.invite("shop")}))
+		time.Sleep(2 * pinnedTTL)
+
+		p.reload(pinnedTTL / 2)
+		time.Sleep(2 * time.Minute)
+		p.restart(2 * time.Second)
+		time.Sleep(pinnedTTL)
+		if err := blocker.Unlock(); err != nil {
+			t.Fatal(err)
+		}
+
+		for i, result := range results {
+			if err := <-result; err != nil {
+				t.Errorf("waiter %d: %v", i, err)
+			}
+		}
+	})
 }
 
 // A foreign certificate that stays is that of another cluster, or of a new CA.

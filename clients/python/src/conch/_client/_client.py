@@ -87,7 +87,7 @@ class Client:
         self._failures: dict[str, ConchError] = {}  # They are of the present round of the search.
         self._failure: ConchError = NoPeer()  # It says why the latest round has failed.
         self._accepted: Target | None = None  # The latest session has connected there.
-        self._refusals = Refusals()  # those since that session has connected
+        self._refusals = Refusals()  # those since a session has last connected or been renewed
         self._rounds, self._outage = 0, Outage(self.log)
         self._callers = 0  # So many tasks wait for a session.
         self._unresolved = False  # The addresses lead nowhere, or to two clusters.
@@ -434,6 +434,8 @@ class Client:
 
     def _hear(self, call: int, session: Session, answer: Message) -> None:
         """Report the answer to a keep-alive, and take what it says about the peer and cluster."""
+        self._refusals = Refusals()
+
         # In the other order, the machine would resume each hold at the peer that has let it go.
         if answer.get("stopping"):
             self._step(Event("stopping", session=session.number))
