@@ -27,6 +27,7 @@ type hold struct {
 	renewed Time // The lease last grew then, or the hold last changed its session.
 	refresh Time // A third of the rest of the lease has passed then.
 	retry   Time // The next call of Ticket or Resume is due then.
+	overdue Time // The answer to Release is overdue then.
 	tries   int
 
 	roams     bool // Its ticket has been asked for.
@@ -39,6 +40,11 @@ type hold struct {
 
 // pinned reports whether the hold depends on its session, and will go on doing so.
 func (h *hold) pinned() bool { return !h.ticket && (h.refused || h.session.brief || !h.session.moves) }
+
+// releasing reports whether a stopping peer, which still carries the hold, can answer its Release.
+func (h *hold) releasing() bool {
+	return h.unlocking && h.state == carried && h.session.stopping && !h.session.broken
+}
 
 func (m *Machine) live(h *hold) bool { return !h.lost && m.now < h.until }
 
@@ -117,7 +123,7 @@ func (m *Machine) applyToHold(h *hold, e Event) {
 	case Lost:
 		h.lost = true
 	case Unlock:
-		h.unlocking = true
+		h.unlocking, h.overdue = true, m.now+m.gap()
 	}
 }
 
@@ -215,6 +221,8 @@ func (m *Machine) planMove(h *hold) {
 	switch {
 	case s == nil || s.broken:
 		return
+	case h.releasing() && !m.reached(h.overdue):
+		return // Voters that hear of the move before the release would keep their votes for a term.
 	case s != h.session:
 		h.renewed, h.tries = m.now, 0
 	case h.state != stranded || !m.reached(h.retry):

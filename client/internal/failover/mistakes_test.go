@@ -30,6 +30,8 @@ func TestMistakes(t *testing.T) {
 	} {
 		overlay.Mistake(t, longtest.Deep(), what, edit, "TestCrowd", "1m")
 	}
-	edit := overlay.Edit{In: "Machine.overloaded", Old: "s.requests == 0", New: "true"}
+	edit := overlay.Edit{In: "Machine.planMove", Old: "h.releasing()", New: "false"}
+	overlay.Mistake(t, longtest.Deep(), "a move overtakes a release", edit, "TestReleaseAtStoppingPeer", "1m")
+	edit = overlay.Edit{In: "Machine.overloaded", Old: "s.requests == 0", New: "true"}
 	overlay.Mistake(t, longtest.Deep(), "a refusal costs a waiter its place", edit, "TestWaiterKeepsItsPlaceInShortOverload", "1m")
 }

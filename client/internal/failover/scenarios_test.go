@@ -48,6 +48,9 @@ func simulate(t *testing.T, seed uint64) []byte {
 	if seed%4 == 0 {
 		s.freeze(peers)
 	}
+	if seed%4 == 1 {
+		s.unlockAtStop(peers)
+	}
 	if seed%4 == 2 {
 		s.moveInCrowd(peers)
 	}
@@ -76,6 +79,29 @@ func (s *sim) freeze(peers []*simPeer) {
 	s.step(Event{Kind: Requested, Session: s.current}) // It comes before the tick, since timers have stood still.
 	if s.run(s.term / 5); !s.served() {
 		s.Fatalf("at %s, the client still relies on the connection that it had before the freeze", s.now)
+	}
+}
+
+// unlockAtStop unlocks a hold whose peer has just begun to stop, and never answers the Release. The hold
+// must move, but not before that answer is overdue.
+func (s *sim) unlockAtStop(peers []*simPeer) {
+	s.start(peers, 0)
+	s.lock()
+	s.run(s.term / 2)
+	h := s.holds[s.lastHold]
+	if h == nil || !h.ticket || s.addrs[0] == "balancer" {
+		return
+	}
+
+	first := h.move
+	s.set(s.sessions[s.current].peer, stopping)
+	s.step(Event{Kind: Stopping, Session: s.current})
+	s.step(Event{Kind: Unlock, Hold: s.lastHold})
+	if s.run(s.machine.gap() - 1); h.move != first {
+		s.Fatalf("at %s, a move has overtaken the release of hold %d", s.now, s.lastHold)
+	}
+	if s.run(s.term / 4); h.move == first {
+		s.Fatalf("at %s, hold %d still waits for its stopping peer", s.now, s.lastHold)
 	}
 }
 

@@ -271,7 +271,7 @@ class Machine:
         elif e.kind == "lost":
             h.lost = True
         elif e.kind == "unlock":
-            h.unlocking = True
+            h.unlocking, h.overdue = True, self._now + pauses.gap(self.term)
 
     def _report(self, h: Hold, e: Event) -> None:
         if h.state != "carried" or not self._is_live(h) or h.unlocking:
@@ -334,6 +334,8 @@ class Machine:
         s = self._current
         if not s or s.broken:
             return
+        if h.is_releasing() and not self._reached(h.overdue):
+            return  # Voters that hear of the move before the release would keep their votes.
         if s is not h.session:
             h.renewed, h.tries = self._now, 0
         elif h.state != "stranded" or not self._reached(h.retry):

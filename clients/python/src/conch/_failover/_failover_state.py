@@ -57,6 +57,7 @@ class Hold:
     state: str = "carried"  # Otherwise it is "resuming" or "stranded".
     move: int = 0
     renewed: int = 0
+    overdue: int = 0  # The answer to Release is overdue then.
     tries: int = 0
     roams: bool = False  # Its ticket has been asked for.
     asking: bool = False
@@ -64,6 +65,11 @@ class Hold:
     refused: bool = False
     lost: bool = False
     unlocking: bool = False
+
+    def is_releasing(self) -> bool:
+        """Report whether a stopping peer, which still carries the hold, can answer its Release."""
+        can_answer = self.session.stopping and not self.session.broken
+        return self.unlocking and self.state == "carried" and can_answer
 
     def is_pinned(self) -> bool:
         """Report whether the hold depends on its session, and will go on doing so."""
