@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client/internal/line"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -48,6 +49,21 @@ func TestCrowdOfOwners(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
 		defer cancel()
 		check(c.Mutex("busy").Reservation("owner").Acquire(ctx, time.Hour))
+	})
+}
+
+// Until the voters have agreed to allow reservations, each owner and each long lease waits for that at
+// the peer. A connection has room for only 4,096 such calls.
+func TestCrowdBeforeFirstReservation(t *testing.T) {
+	longtest.Skip(t)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.NewInvited(t, 3)
+		c := cluster.Client("a")
+		check(c.Mutex("first").Do(t.Context(), nothing))
+		env.Open(cluster).Delay(time.Second/10, time.Second/10)
+
+		defer rivals(t, c.Mutex("busy"), 4200)()
+		check(c.Mutex("free").Do(t.Context(), nothing))
 	})
 }
 

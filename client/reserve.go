@@ -62,9 +62,19 @@ func (s source) AllowReservations(ctx context.Context, lock string, lease time.D
 
 // allowReservations makes one call. It counts as a request, so that the client leaves a peer that has
 // no majority.
+//
+// Callers come here before their line, so they take turns. Otherwise a crowd would use up the calls that
+// may wait on one connection.
 func (s *session) allowReservations(ctx context.Context, r *conchv1.AllowReservationsRequest) error {
 	ctx, cancel := during(ctx, s.serving)
 	defer cancel()
+	select {
+	case s.c.allowing <- struct{}{}:
+		defer func() { <-s.c.allowing }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+
 	s.tellMachine(failover.Requested)
 	defer s.tellMachine(failover.Settled)
 	_, err := s.link().calls.AllowReservations(ctx, r)
