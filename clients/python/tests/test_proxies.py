@@ -169,8 +169,7 @@ def test_a_restart_after_a_reload_ends_no_waiter(invited, connect, monkeypatch, 
         """Hold the answers back until the search has met the proxy's certificate twice."""
         answer = await keep_alive(session, link, *args, **options)
         if not link.target.addr.startswith("unix:"):
-            while proxy.refusals < 2:
-                await asyncio.sleep(0.01)
+            await asyncio.to_thread(until, lambda: proxy.refusals > 1)
             answers.append(answer)
         return answer
 
