@@ -15,7 +15,7 @@ import (
 
 // release is the number of the release that this source is, or will become. It is in the source
 // because a clone may lack the tags. packaging/release checks it against the wheel and the tags.
-const release = "0.13.0"
+const release = "0.14.0"
 
 func versionCommand() *cobra.Command {
 	var asJSON bool
