@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import functools
 import inspect
+from unittest import mock
 
 import pytest
 from kinds import each_kind
@@ -216,3 +217,19 @@ def test_finished_work_is_accepted(one, name, tmp_path):
     assert one.with_lock(name)(listed)() == [None]
     assert one.with_lock(name)(Block()(lambda: 7))() == 7
     one.with_lock(name)(open)(tmp_path / "report", "w").close()
+
+
+@pytest.mark.parametrize(
+    "make_hold",
+    [
+        mock.MagicMock,
+        functools.partial(mock.MagicMock, spec=conch.Hold),
+        functools.partial(mock.create_autospec, conch.Hold, instance=True),
+        contextlib.nullcontext,
+    ],
+)
+def test_a_mock_can_stand_for_the_hold(make_hold):
+    with mock.patch.object(conch.Conch, "lock", autospec=True, return_value=make_hold()) as lock:
+        client = conch.Conch(lazy=True)
+        assert client.with_lock("report", wait=5)(lambda: 7)() == 7
+    lock.assert_called_once_with(client, "report", wait=5)

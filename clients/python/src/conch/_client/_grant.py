@@ -55,6 +55,9 @@ class Held:
         self.owner: object = None  # It keeps the program's client from being collected.
         self.has_left = False  # The program has called release.
         self.dismissed: str | None = None  # It says why a leader was told to stop.
+        # The task of an async leader must be cancelled before the program sees the dismissal.
+        # That task's thread sets and clears this field, and may then set dismissed, too.
+        self.hides_dismissal = False
         self._loss = Lost
 
     def dismiss(self, cause: str) -> None:
@@ -64,7 +67,7 @@ class Held:
 
     def is_over(self) -> bool:
         """Report whether the program must stop its work."""
-        return self.has_ended() or bool(self.dismissed)
+        return self.has_ended() or (bool(self.dismissed) and not self.hides_dismissal)
 
     def has_ended(self) -> bool:
         """Report whether the program can no longer rely on the hold."""

@@ -27,13 +27,13 @@ STOP_TIME = 10.0  # The function of lead has so long to return, once its hold ha
 
 _STOPPED = "its candidate was stopped"
 
-# Only the package's thread changes this set.
-_candidacies: weakref.WeakSet[Candidacy] = weakref.WeakSet()
+# Only the package's thread adds to them. Unlike a WeakSet, they can be listed by any thread.
+_candidacies: weakref.WeakValueDictionary[int, Candidacy] = weakref.WeakValueDictionary()
 
 
 def candidacies() -> list[Candidacy]:
     """Return the candidacies of this process, and those that it has inherited."""
-    return list(_candidacies)
+    return [candidacy for ref in _candidacies.valuerefs() if (candidacy := ref())]
 
 
 def caller(blocks: bool) -> object:
@@ -71,7 +71,8 @@ class Candidacy:
         self.client = client
         self._asking: asyncio.Task[object] | None = None  # It waits for the lock.
         self._tenure: Tenure | None = None  # It is the latest lead.
-        _loop.post(functools.partial(_candidacies.add, self))
+        self.canceller: Callable[[str], None] | None = None  # set while an async function leads
+        _loop.post(functools.partial(_candidacies.setdefault, id(self), self))
 
     def is_inherited(self) -> bool:
         """Report whether the candidacy is of the process that this one was forked from."""
@@ -138,6 +139,15 @@ class Candidacy:
 
     def _warn_of_slow_stop(self) -> None:
         _habits.warn(self.lock, _habits.SLOW_STOP, self.client.log.warn_before_exit)
+
+    def cancel_function(self, cause: str = _STOPPED) -> None:
+        """Cancel an async function at once, if it runs in the event loop of the calling task.
+
+        Call this just before a stop or a close. Otherwise the cancellation would take a detour
+        through the package's thread, and the function would begin further steps meanwhile.
+        """
+        if canceller := self.canceller:
+            canceller(cause)
 
     def stop(self) -> None:
         """Withdraw the request or dismiss the leader, and allow no further election."""
