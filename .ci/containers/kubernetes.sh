@@ -1,5 +1,5 @@
 # kubernetes.sh IMAGES follows docs/kubernetes.md. A job has to keep its lock through a lost volume,
-# a deleted pod and a rollout.
+# a deleted pod, and a restart that begins while a peer is down.
 source "$root/.ci/containers/node.sh"
 
 # holder prints the peer at which the long job holds its lock.
@@ -39,6 +39,32 @@ from_another_namespace() {
 	kubectl wait --namespace other --for condition=complete --timeout 5m job/other
 }
 
+# revisions prints the revision of the pod template that each peer was made from.
+revisions() { kubectl get pods -l app=conch -o 'jsonpath={range .items[*]}{.metadata.labels.controller-revision-hash}{"\n"}{end}'; }
+
+# restart_with_peer_down wants the manual's restart to change nothing while conch-0 is down, and to
+# replace all peers once it is back. The node takes no pods meanwhile.
+restart_with_peer_down() {
+	local generation revision restart
+	kubectl cordon sandbox
+	kubectl delete pod conch-0
+	soon prints '^2$' kubectl get statefulset conch -o 'jsonpath={.status.readyReplicas}'
+	generation=$(kubectl get statefulset conch -o 'jsonpath={.metadata.generation}')
+	revision=$(kubectl get statefulset conch -o 'jsonpath={.status.updateRevision}')
+
+	manual 'kubernetes: restart' >restart.log 2>&1 &
+	restart=$!
+	soon grep '^Waiting for' restart.log
+	prints "^$generation\$" kubectl get statefulset conch -o 'jsonpath={.metadata.generation}' ||
+		fail "the rollout has begun while conch-0 is down"
+	soon prints before at conch-1 note get kept # The other two still have their majority.
+
+	kubectl uncordon sandbox
+	wait $restart || fail "the restart has failed:"$'\n'"$(cat restart.log)"
+	await_peers 3
+	[[ $(revisions) != *"$revision"* ]] || fail "a peer was not restarted"
+}
+
 start_node "$1"
 use_namespace locks
 step "starting the peers and the jobs"
@@ -68,8 +94,8 @@ runs_once
 await_peers 3
 expect_held
 
-step "a rollout"
-manual 'kubernetes: restart'
+step "a restart while conch-0 is down"
+restart_with_peer_down
 expect_held
 soon answers 3 'sum(conch_ready{job="conch"})'
 expect_no_restarts
