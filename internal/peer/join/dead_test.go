@@ -51,9 +51,10 @@ func TestDeadMemberBlocksNothing(t *testing.T) {
 
 		w.Alias("elsewhere.invalid:7400", "d")
 		successor := conch.Config{Name: "d", Dir: t.TempDir(), Advertise: "elsewhere.invalid", Invitation: invitation}
+		w.pass(replaceAfter / 4)
 		_, err := w.try(successor)
-		wantRefusal(t, err, "Name", "is taken")
-		w.pass(replaceAfter)
+		wantRefusal(t, err, "Name", "is taken", "free in about 15s", "conch remove d at a member")
+		w.pass(replaceAfter*3/4 + time.Second)
 		must(w.try(successor))
 		if d, _ := w.config("a").Member("d"); d.Addr != "elsewhere.invalid:7400" {
 			t.Errorf("d is at %s", d.Addr)

@@ -93,7 +93,7 @@ func admit(c algo.Configuration, j Joiner, dead []algo.Key, now time.Time) (algo
 	}
 	switch {
 	case !moves && known && m.Addr != j.Addr && (m.Key == j.Key && m.Votes || m.Key != j.Key && !slices.Contains(dead, m.Key)):
-		return c, fmt.Errorf("the name %s is taken by the member at %s: choose another with --name or, if that machine is gone, run conch remove %[1]s", j.Name, m.Addr)
+		return c, &nameTakenError{holder: m, freedByDeath: m.Key != j.Key}
 	case known && m.Key == j.Key:
 		m.Addr, m.ClientAddr = j.Addr, j.ClientAddr
 	default:
@@ -102,6 +102,32 @@ func admit(c algo.Configuration, j Joiner, dead []algo.Key, now time.Time) (algo
 	}
 	c = with(c, m)
 	return c, membership.Check(c)
+}
+
+// nameTakenError refuses a machine whose name belongs to a member at another address.
+type nameTakenError struct {
+	holder       algo.Member
+	freedByDeath bool // The machine can have the name once that member counts as dead.
+}
+
+func (e *nameTakenError) Error() string {
+	return e.taken() + fmt.Sprintf(" or, if that machine is gone, run conch remove %s", e.holder.Name)
+}
+
+func (e *nameTakenError) taken() string {
+	return fmt.Sprintf("the name %s is taken by the member at %s: choose another with --name", e.holder.Name, e.holder.Addr)
+}
+
+// ExplainRefusal returns the text of an error from Admit. If a name is taken, it adds when that name is free.
+func (s *Survey) ExplainRefusal(err error) string {
+	e, ok := errors.AsType[*nameTakenError](err)
+	if !ok || !e.freedByDeath {
+		return err.Error()
+	}
+
+	left := max(s.deadAfter()-s.Peers[e.holder.Name].Absent, time.Second).Round(time.Second)
+	return fmt.Sprintf("%s. If that machine is gone, its name is free in about %s, when it has been down for %s. To free the name now, run conch remove %s at a member",
+		e.taken(), left, s.deadAfter(), e.holder.Name)
 }
 
 // makeRoom removes the first dead member without a vote.
