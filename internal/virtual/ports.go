@@ -41,6 +41,7 @@ func (w *World) host(name string) join.Host {
 		Bind: func(addr string) (net.Listener, error) { return w.Bind(name, addr) },
 		Disk: w.disk(name),
 
+		Lookup:    func(_ context.Context, host string) ([]string, error) { return w.lookup(name, host), nil },
 		Lacks:     func(host string) bool { return w.lacks(name, host) },
 		Successor: func(string) (string, error) { return hostOf(w.Addr(name)), nil },
 	}
@@ -97,7 +98,45 @@ func (p *port) Close() error {
 }
 
 // Dial connects from the machine of a peer to the port of one that is joining or has joined.
-func (w *World) Dial(ctx context.Context, from, addr string) (net.Conn, error) {
+// It tries the addresses of a name from SetName in turn.
+func (w *World) Dial(ctx context.Context, from, addr string) (conn net.Conn, err error) {
+	host, port, _ := net.SplitHostPort(addr)
+	for _, target := range w.lookup(from, host) {
+		conn, err = w.connect(ctx, from, net.JoinHostPort(target, port))
+		if err == nil {
+			break
+		}
+	}
+	return conn, err
+}
+
+// question is a name that a machine looks up.
+type question struct{ machine, name string }
+
+// SetName makes a DNS name lead from one machine to the machines of some peers, in that order. Only the
+// exchanges for joining follow such a name. Without peers, the name is like any other again.
+func (w *World) SetName(machine, name string, peers ...string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var hosts []string
+	for _, peer := range peers {
+		hosts = append(hosts, hostOf(w.addrOf(peer)))
+	}
+	w.names[question{machine, name}] = hosts
+}
+
+// lookup returns the hosts that a name stands for at a machine. Usually that is the name itself.
+func (w *World) lookup(machine, name string) []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if hosts := w.names[question{machine, name}]; hosts != nil {
+		return hosts
+	}
+	return []string{name}
+}
+
+// connect is Dial for one address.
+func (w *World) connect(ctx context.Context, from, addr string) (net.Conn, error) {
 	w.mu.Lock()
 	p, local := w.ports[cmp.Or(w.aliases[addr], addr)], w.addrOf(from)
 	cut := p != nil && w.cuts[route{algo.PeerName(from), algo.PeerName(p.name)}]

@@ -18,6 +18,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/access/credential"
+	"github.com/conchlock/conch/internal/access/invite"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
@@ -206,6 +207,16 @@ func TestInviteRefusesBadUsage(t *testing.T) {
 		"leave --addr unix:/a.sock,unix:/b.": "only at the socket of one peer",
 	} {
 		conchtest.Refuses(t, program(), line, exit.Misused, want)
+	}
+}
+
+func TestInviteWarnsOfAFileWithOneHost(t *testing.T) {
+	t.Parallel()
+	for hosts, warns := range map[string]bool{"a": true, "a,": true, "a,b": false, "a b c": false} {
+		code, file, stderr := runConch(t, strings.Fields("invite --new-cluster "+hosts)...)
+		if _, err := invite.Parse(file); code != exit.OK || err != nil || strings.Contains(stderr, "reaches itself at a:7400") != warns {
+			t.Errorf("with the hosts %s: exit %d, %v: %s", hosts, code, err, stderr)
+		}
 	}
 }
 

@@ -262,6 +262,9 @@ func (o *leaveOptions) abandon(cmd *cobra.Command, l leaver, code int, check fun
 	next := "If its cluster still runs, it lists this machine until you run this at another member: " + l.removal()
 	if l.alone() {
 		next = fmt.Sprintf("Its cluster has ended. To join another one, run %s. To start a new one, run %s.", l.Command("join INVITATION"), l.Command("init"))
+		if !l.Local {
+			next += " If you use a founding file, make a new one with conch invite --new-cluster."
+		}
 	}
 	removed := view.Removed{Name: l.Name, Version: l.version}
 	for _, m := range l.members {

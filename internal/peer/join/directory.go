@@ -72,7 +72,8 @@ func (k *keys) checkAgainst(disk Disk, c algo.Configuration) error {
 func Abandon(dir, name string) error {
 	k, err := readKeys(Directory(dir))
 	if errors.As(err, new(*damageError)) || err == nil && k.State == Empty {
-		k, err = keys{Info: Info{Name: name}, Key: privateKey{certs.NewKey()}}, nil
+		record, _, _ := Directory(dir).Record() // If the state file is damaged too, the cluster is unknown.
+		k, err = keys{Info: Info{Name: name, CA: record.Configuration.CA}, Key: privateKey{certs.NewKey()}}, nil
 	}
 	if err != nil {
 		return err

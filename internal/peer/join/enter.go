@@ -148,6 +148,7 @@ func errRemoved(name string) error {
 // prepare chooses the name and the key. It keeps the key of an interrupted join, which the cluster
 // may have admitted. A member that has lost its state gets a new one, so that its vote ends.
 func (e *entrant) prepare() error {
+	past := inheritPast(e.Disk, e.former)
 	if e.former.Local { // No other machine knows it.
 		e.former = keys{}
 	}
@@ -160,7 +161,7 @@ func (e *entrant) prepare() error {
 	if err != nil {
 		return err
 	}
-	e.keys = keys{Info: Info{Name: name}, Key: privateKey{certs.NewKey()}}
+	e.keys = keys{Info: Info{Name: name}, Key: privateKey{certs.NewKey()}, Past: past}
 	if old.Name == name && old.State == Joining {
 		e.keys.State, e.keys.Key = Joining, old.Key
 	}
@@ -200,7 +201,7 @@ func (e *entrant) listen(invitation *invite.Invitation) error {
 func (e *entrant) openPort(listen string, invitation *invite.Invitation) error {
 	cert, err := e.certificate(invitation)
 	if err == nil {
-		e.vacancy, err = e.openVacancy(listen, cert, e.Logger)
+		e.vacancy, err = e.openVacancy(listen, cert, backing{Former: e.keys.belongedTo(invitation)}, e.Logger)
 	}
 	return err
 }

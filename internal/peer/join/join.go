@@ -1,13 +1,3 @@
-// Package join founds clusters that pin keys, lets machines join them by invitation, and keeps the
-// keys and certificates of their members. docs/internals/joining.md describes the model.
-//
-// Three rules carry its security:
-//
-//   - A signature of the CA grants nothing. A caller is let in only if the configuration lists its
-//     kind, name and key together (Member.Check).
-//   - Only a version that the voters have agreed on admits a machine (Member.admitBatch).
-//   - The CA's key goes only to a caller whose key is listed as a member's, in the version that
-//     names this CA (Member.describe).
 package join
 
 import (
@@ -28,6 +18,8 @@ type Host struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	Bind func(addr string) (net.Listener, error)
 	Disk Disk
+	// Lookup returns the IP addresses that Dial tries for a name. It may be nil, and needs Lacks otherwise.
+	Lookup resolve.Lookup
 	// Lacks and Successor are those of package ownaddr. Without them, a member never moves by itself.
 	Lacks     func(host string) bool
 	Successor func(lost string) (string, error)
@@ -37,7 +29,7 @@ type Host struct {
 func Machine() Host {
 	names := resolve.New()
 	dial := func(ctx context.Context, addr string) (net.Conn, error) { return dialTCP(ctx, names, addr) }
-	return Host{Dial: dial, Bind: resolve.Listen, Lacks: ownaddr.Lacks, Successor: ownaddr.Successor}
+	return Host{Dial: dial, Bind: resolve.Listen, Lookup: names.Host, Lacks: ownaddr.Lacks, Successor: ownaddr.Successor}
 }
 
 // dialTCP tries the IP addresses of a host in turn. It looks them up at every call, because those of

@@ -66,6 +66,9 @@ type keys struct {
 	Pairs bool `json:"pairs,omitempty"`
 	// Marked is set before the state file gets a configuration that allows reservations.
 	Marked bool `json:"marked,omitempty"`
+	// Past has the IDs of the CAs and invitations of the directory's earlier memberships, oldest first.
+	// Earlier releases drop it.
+	Past []string `json:"past,omitempty"`
 
 	// Package statedir reads these. Earlier releases ignore them, and leave them out when they write.
 	Machine   string `json:"machine,omitempty"`
@@ -158,7 +161,7 @@ func (k keys) write(disk Disk) error {
 		k.Format = statedir.MarkedFormat
 	}
 	if k.State == Removed { // Whoever gets the disk later could pose as the cluster.
-		k.Authorities = nil
+		k.Past, k.Authorities = k.past(), nil
 	}
 	data, err := json.Marshal(k)
 	if err == nil {

@@ -20,7 +20,7 @@ const gatheringTime = time.Minute
 // isUsualWait reports whether a correct first start can wait this long: the hosts of a founding file
 // never start at the same moment.
 func (j *joiner) isUsualWait(waited time.Duration) bool {
-	canFound := j.invitation.Founds() && j.outdated() == "" && j.former.State != Joined
+	canFound := j.invitation.Founds() && j.outdated() == "" && j.former.State != Joined && !j.keys.belongedTo(&j.invitation)
 	return canFound && waited < gatheringTime
 }
 

@@ -33,7 +33,8 @@ type vacancy struct {
 	cert     *tls.Certificate
 	opened   time.Time
 	gate     gate
-	call     atomic.Pointer[call] // the latest one
+	call     atomic.Pointer[call]    // the latest one
+	backing  atomic.Pointer[backing] // never nil
 	stop     context.CancelFunc
 	work     sync.WaitGroup
 }
@@ -44,7 +45,7 @@ type call struct {
 	at   time.Time
 }
 
-func (h Host) openVacancy(listen string, cert *tls.Certificate, logger *slog.Logger) (*vacancy, error) {
+func (h Host) openVacancy(listen string, cert *tls.Certificate, b backing, logger *slog.Logger) (*vacancy, error) {
 	listener, err := h.Bind(listen)
 	if err != nil {
 		if op, ok := errors.AsType[*net.OpError](err); ok {
@@ -54,6 +55,7 @@ func (h Host) openVacancy(listen string, cert *tls.Certificate, logger *slog.Log
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	v := &vacancy{listener: accept.Retry(listener, logger), cert: cert, opened: time.Now(), stop: stop}
+	v.backing.Store(&b)
 	v.work.Go(func() {
 		for {
 			conn, err := v.listener.Accept()
@@ -111,7 +113,7 @@ func (v *vacancy) answer(ctx context.Context, socket net.Conn) {
 		return serverConfig(v.cert), nil
 	}})
 	if conn.Handshake() == nil {
-		serve(conn, func(*x509.Certificate, request) reply { return reply{Empty: true} })
+		serve(conn, func(*x509.Certificate, request) reply { return reply{Empty: true, Backing: v.backing.Load()} })
 	}
 }
 

@@ -1,0 +1,292 @@
+package join_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/peer/join"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/sys/statedir"
+)
+
+// machine is a host of a founding file. Without a directory, its disk is in memory.
+type machine struct{ name, dir string }
+
+func inMemory(names ...string) (machines []machine) {
+	for _, name := range names {
+		machines = append(machines, machine{name: name})
+	}
+	return machines
+}
+
+func (w *world) onDisk(name string) machine { return machine{name, w.t.TempDir()} }
+
+// boot does what conch join does with its default wait, on all machines at the same time.
+func (w *world) boot(file string, machines ...machine) []error {
+	errs := make([]error, len(machines))
+	var starts sync.WaitGroup
+	for i, m := range machines {
+		enter := func() error {
+			_, err := w.try(conch.Config{Name: m.name, Dir: m.dir, Invitation: file})
+			return err
+		}
+		starts.Go(func() { errs[i] = join.Reuse(must(statedir.Inspect(m.dir)), enter) })
+	}
+	starts.Wait()
+	return errs
+}
+
+func (w *world) mustBoot(file string, machines ...machine) {
+	w.t.Helper()
+	if err := errors.Join(w.boot(file, machines...)...); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// abandon does what conch leave --force does.
+func (w *world) abandon(machines ...machine) {
+	for _, m := range machines {
+		w.stop(m.name)
+		must(0, join.Abandon(m.dir, m.name))
+	}
+}
+
+// wantObstacle checks that machines have waited in vain, and have given a reason with some words.
+func wantObstacle(t *testing.T, words string, errs ...error) {
+	t.Helper()
+	for _, err := range errs {
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), words) {
+			t.Errorf("got %v, want a wait because of %q", err, words)
+		}
+	}
+}
+
+func wantSpent(t *testing.T, errs ...error) {
+	t.Helper()
+	for _, err := range errs {
+		wantRefusal(t, err, "Invitation", "has already founded", "--via", "conch invite --new-cluster")
+	}
+}
+
+func TestFounderNeedsEveryHost(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		file := foundingFile("a.invalid", "b.invalid", "c.invalid")
+		w.CutOneWay("c", "a", false)
+		wantObstacle(t, "c.invalid:7400 does not reach this machine at a.invalid:7400", w.boot(file, inMemory("a", "b", "c")...)[0])
+
+		time.AfterFunc(20*time.Second, func() { w.SetCut("c", "a", false) })
+		w.start(file, "a", "b", "c")
+		w.awaitVoters("a", "[a b c]")
+	})
+}
+
+// Both a and d reach themselves at the first address, and find the other hosts empty.
+func TestNameThatLeadsEachMachineToItself(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		for _, name := range []string{"a", "b", "c", "d"} {
+			w.SetName(name, "locks.example", name)
+		}
+		errs := w.boot(foundingFile("locks.example", "b.invalid", "c.invalid"), inMemory("a", "d", "b", "c")...)
+		wantObstacle(t, "b.invalid:7400 reaches another machine than this one at locks.example:7400", errs[:2]...)
+		wantObstacle(t, "locks.example:7400 and", errs[2:]...)
+	})
+}
+
+// The founder has its backing at first, and then watches its address for some seconds.
+func TestHostWithdrawsItsBacking(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		time.AfterFunc(2*time.Second, func() { w.CutOneWay("b", "a", false) })
+		wantObstacle(t, "does not reach", w.boot(foundingFile("a.invalid", "b.invalid"), inMemory("a", "b")...)[0])
+	})
+}
+
+// Split DNS gives d hosts of its own, so d founds. While a watches its address, its second host becomes d.
+func TestHostJoinsWhileTheFounderWatches(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		for machine, hosts := range map[string][2]string{"a": {"a", "b"}, "b": {"a", "b"}, "d": {"d", "e"}, "e": {"d", "e"}} {
+			w.SetName(machine, "first.example", hosts[0])
+			w.SetName(machine, "second.example", hosts[1])
+		}
+		file := foundingFile("first.example", "second.example")
+		var others sync.WaitGroup
+		defer others.Wait()
+		others.Go(func() { w.boot(file, inMemory("d", "e")...) })
+		w.pass(20 * time.Second)
+
+		time.AfterFunc(3*time.Second, func() { w.SetName("a", "second.example", "d") })
+		if w.boot(file, inMemory("a", "b")...); w.HasJoined("a") && w.config("a").Cluster != w.config("d").Cluster {
+			t.Error("a has founded a cluster, although one of its hosts is a member of another")
+		}
+	})
+}
+
+// Each machine reaches itself for longer than its port has to be quiet, and only then the other one.
+func TestLoadBalancerFoundsNothing(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		var balancer sync.WaitGroup
+		defer balancer.Wait()
+		balancer.Go(func() {
+			time.Sleep(10 * time.Second)
+			for turn := range 20 {
+				w.Alias("balancer.example:7400", []string{"a", "b"}[turn%2])
+				time.Sleep(3 * time.Second)
+			}
+		})
+		errs := w.boot(foundingFile("balancer.example"), inMemory("a", "b")...)
+		wantObstacle(t, "balancer.example:7400 has led both to this machine and to another", errs...)
+	})
+}
+
+func TestNameOfSeveralMachinesFoundsNothing(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.SetName("a", "locks.example", "a", "b")
+		w.SetName("b", "locks.example", "b", "a")
+		errs := w.boot(foundingFile("locks.example"), inMemory("a", "b")...)
+		wantObstacle(t, "locks.example:7400 also leads to another machine, at b.invalid", errs[0])
+		wantObstacle(t, "locks.example:7400 also leads to another machine, at a.invalid", errs[1])
+	})
+}
+
+func TestSilentAddressOfTheOnlyHost(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.SetName("a", "locks.example", "a", "stale")
+		wantObstacle(t, "also has the address stale.invalid", w.boot(foundingFile("locks.example"), inMemory("a")...)...)
+
+		// A second host is a better witness than the silence.
+		w.SetName("b", "locks.example", "stale", "a")
+		w.mustBoot(foundingFile("locks.example", "b.invalid"), inMemory("a", "b")...)
+	})
+}
+
+func TestFirstNameIsCorrected(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.Alias("a.example:7400", "b")
+		time.AfterFunc(4*time.Second, func() { w.Alias("a.example:7400", "a") })
+		w.start(foundingFile("a.example", "b.invalid"), "a", "b")
+	})
+}
+
+// Each start of the first host has another key, which must not look like another machine.
+func TestFirstHostRestartsBeforeItFounds(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		file := foundingFile("a.invalid", "b.invalid")
+		var second sync.WaitGroup
+		defer second.Wait()
+		second.Go(func() { w.start(file, "b") })
+
+		_, err := w.try(conch.Config{Name: "a", Invitation: file, NoVote: true})
+		wantRefusal(t, err, "NoVote")
+		must(w.tryFor(10*time.Second, conch.Config{Name: "a", Invitation: file}))
+	})
+}
+
+func TestFormerMembersFoundNothing(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		file := foundingFile("a.invalid", "b.invalid", "c.invalid")
+		hosts := []machine{w.onDisk("a"), w.onDisk("b"), w.onDisk("c")}
+		w.mustBoot(file, hosts...)
+		w.abandon(hosts...)
+		wantObstacle(t, "conch invite --new-cluster", w.boot(file, hosts[1])...)
+
+		// The last host comes late, when the others ask only once a second.
+		began := time.Now()
+		var early sync.WaitGroup
+		var errs []error
+		early.Go(func() { errs = w.boot(file, hosts[:2]...) })
+		w.pass(10500 * time.Millisecond)
+		wantSpent(t, w.boot(file, hosts[2])...)
+		early.Wait()
+		if wantSpent(t, errs...); time.Since(began) > 15*time.Second {
+			t.Errorf("the hosts have failed after %s", time.Since(began))
+		}
+
+		wantSpent(t, w.boot(file, w.onDisk("a"), w.onDisk("b"), hosts[2])...)
+		w.mustBoot(foundingFile("a.invalid", "b.invalid", "c.invalid"), hosts...)
+	})
+}
+
+func TestFormerMemberJoinsAgain(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		file, a := foundingFile("a.invalid", "b.invalid"), w.onDisk("a")
+		w.mustBoot(file, a, machine{name: "b"})
+		w.awaitVoters("b", "[a b]")
+		must(w.peers["a"].Leave(t.Context(), by()))
+		wantRemoved(t, w.peers["a"])
+		w.stop("a")
+
+		w.mustBoot(file, a)
+		w.awaitVoters("b", "[a b]")
+	})
+}
+
+// The second address leads to a new machine at first, and to a former member when the founder asks again.
+func TestFormerMemberArrivesLate(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		file, b := foundingFile("a.invalid", "b.example"), w.onDisk("b")
+		w.Alias("b.example:7400", "b")
+		w.mustBoot(file, w.onDisk("a"), b)
+		w.stop("a")
+		w.abandon(b)
+
+		w.Alias("b.example:7400", "c")
+		w.SetName("b", "b.example", "nowhere") // So b keeps waiting.
+		time.AfterFunc(3*time.Second, func() { w.Alias("b.example:7400", "b") })
+		wantSpent(t, w.boot(file, w.onDisk("a"), b, w.onDisk("c"))[0])
+	})
+}
+
+func TestFormerMemberRemembers(t *testing.T) {
+	for name, leave := range map[string]func(w *world, a machine){
+		"after a killed join": func(w *world, a machine) {
+			w.abandon(a)
+			for _, file := range []string{join.File, state.File} {
+				must(0, os.Rename(filepath.Join(a.dir, file), filepath.Join(a.dir, file+".removed")))
+			}
+		},
+		"after another cluster": func(w *world, a machine) {
+			w.abandon(a)
+			w.mustBoot(foundingFile("a.invalid"), a)
+			w.abandon(a)
+		},
+		"after a new CA and a new invitation": func(w *world, a machine) {
+			must(w.peers["a"].RevokeAll(w.t.Context(), by()))
+			invitation := w.invite("a", conch.Invite{Reusable: true})
+			w.stop("a")
+			w.mustBoot(invitation, a)
+			w.pass(time.Minute)
+			w.abandon(a)
+		},
+		"with damaged keys": func(w *world, a machine) {
+			w.stop("a")
+			must(0, os.WriteFile(filepath.Join(a.dir, join.File), []byte("{"), 0o600))
+			w.abandon(a)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				file, a := foundingFile("a.invalid"), w.onDisk("a")
+				w.mustBoot(file, a)
+				w.awaitVoters("a", "[a]")
+				leave(w, a)
+				wantSpent(t, w.boot(file, a)...)
+			})
+		})
+	}
+}
+
+func TestFormerMemberWithoutItsStateBacksNobody(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		file, b := foundingFile("a.invalid", "b.invalid"), w.onDisk("b")
+		w.mustBoot(file, w.onDisk("a"), b)
+		w.stop("a", "b")
+		must(0, os.Remove(filepath.Join(b.dir, state.File)))
+		wantSpent(t, w.boot(file, w.onDisk("a"), b)...)
+	})
+}
