@@ -127,18 +127,13 @@ func TestHostJoinsWhileTheFounderWatches(t *testing.T) {
 	})
 }
 
-// Each machine reaches itself for longer than its port has to be quiet, and only then the other one.
+// The balancer starts late, when the ports have long been quiet, and turns to the other machine every three seconds.
 func TestLoadBalancerFoundsNothing(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		var balancer sync.WaitGroup
-		defer balancer.Wait()
-		balancer.Go(func() {
-			time.Sleep(10 * time.Second)
-			for turn := range 20 {
-				w.Alias("balancer.example:7400", []string{"a", "b"}[turn%2])
-				time.Sleep(3 * time.Second)
-			}
-		})
+		for turn := range 17 {
+			at := 10*time.Second + time.Duration(turn)*3*time.Second
+			time.AfterFunc(at, func() { w.Alias("balancer.example:7400", []string{"a", "b"}[turn%2]) })
+		}
 		errs := w.boot(foundingFile("balancer.example"), inMemory("a", "b")...)
 		wantObstacle(t, "balancer.example:7400 has led both to this machine and to another", errs...)
 	})
