@@ -33,33 +33,43 @@ type lock struct {
 	letGo, resumed      prometheus.Counter
 }
 
-// prefixes returns the prefixes of the families that a name belongs to, the longest first. A prefix
-// ends in a separator, and a digit follows somewhere, as in an ID. So a fixed name such as
-// "shop/report" belongs to no family.
-func prefixes(name string) iter.Seq[string] {
+// familyOf returns the prefix of the one family that a name belongs to. The prefix ends before the
+// first segment that looks like an ID, so no part of an ID or a date can start a further family.
+// The name's first segment never counts as an ID. A fixed name such as "shop/report" has no family.
+func familyOf(name string) (prefix string, ok bool) {
+	end := 0
+	for segment := range segments(name) {
+		if end > 0 && isID(segment) {
+			return name[:end], true
+		}
+		end += len(segment) + 1
+	}
+	return "", false
+}
+
+// segments yields the parts of a name between its separators, including empty ones.
+func segments(name string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		hasDigit := false
-		for i := len(name) - 1; i >= 0; i-- {
-			switch name[i] {
-			case '0', '1', '2', '3', '4', '5', '6', '7', '8', '9':
-				hasDigit = true
-			case '/', ':', '-', '_', '.':
-				if hasDigit && !yield(name[:i+1]) {
-					return
-				}
+		for {
+			end := strings.IndexAny(name, "/:-_.")
+			if end < 0 {
+				yield(name)
+				return
 			}
+			if !yield(name[:end]) {
+				return
+			}
+			name = name[end+1:]
 		}
 	}
 }
 
-// belongs reports whether a name belongs to the family with that prefix.
-func belongs(name, prefix string) bool {
-	for p := range prefixes(name) {
-		if p == prefix {
-			return true
-		}
-	}
-	return false
+// isID reports whether a segment has a digit, or is a long hexadecimal number without one. One random
+// UUID in 2,500 begins with eight letters, and those would slowly use up the labels.
+func isID(segment string) bool {
+	hasDigit := strings.ContainsAny(segment, "0123456789")
+	isLongHex := len(segment) >= 8 && strings.TrimLeft(segment, "abcdefABCDEF") == ""
+	return hasDigit || isLongHex
 }
 
 // lock returns what counts for a lock.
@@ -87,10 +97,9 @@ func (m *Metrics) assign(name string) *lock {
 	if l := m.locks[name]; l != nil {
 		return l
 	}
-	for prefix := range prefixes(name) {
-		if family := m.families[prefix]; family != nil {
-			return family
-		}
+	prefix, hasFamily := familyOf(name)
+	if hasFamily && m.families[prefix] != nil {
+		return m.families[prefix]
 	}
 
 	if len(m.locks)+len(m.families) < m.limit && name != Other {
@@ -99,10 +108,8 @@ func (m *Metrics) assign(name string) *lock {
 		return m.locks[name]
 	}
 
-	for prefix := range prefixes(name) {
-		if m.foldable[prefix] >= familyMin {
-			return m.fold(prefix)
-		}
+	if hasFamily && m.foldable[prefix] >= familyMin {
+		return m.fold(prefix)
 	}
 	if m.others == nil {
 		m.others = m.newLock(Other)
@@ -110,13 +117,16 @@ func (m *Metrics) assign(name string) *lock {
 	return m.others
 }
 
-// countFoldable changes the count of each family that a name belongs to.
+// countFoldable changes the count of a name's family, if it has one.
 func (s *labels) countFoldable(name string, change int) {
-	for prefix := range prefixes(name) {
-		s.foldable[prefix] += change
-		if s.foldable[prefix] == 0 {
-			delete(s.foldable, prefix)
-		}
+	prefix, hasFamily := familyOf(name)
+	if !hasFamily {
+		return
+	}
+
+	s.foldable[prefix] += change
+	if s.foldable[prefix] == 0 {
+		delete(s.foldable, prefix)
 	}
 }
 
@@ -124,7 +134,8 @@ func (s *labels) countFoldable(name string, change int) {
 // m.mu is held.
 func (m *Metrics) fold(prefix string) *lock {
 	for name, l := range m.locks {
-		if !l.pinned && belongs(name, prefix) {
+		family, _ := familyOf(name)
+		if family == prefix && !l.pinned {
 			delete(m.locks, name)
 			m.countFoldable(name, -1)
 			m.deleteSeries(name)
@@ -144,14 +155,9 @@ func (m *Metrics) newLock(label string) *lock {
 	}
 }
 
-// deleteSeries undoes newLock for a lock, unless its name is also the label of a family, which then
-// shares these series. m.mu is held.
+// deleteSeries undoes newLock for a lock of a family. Such a lock shares its series with no family,
+// because a family's label has no ID. m.mu is held.
 func (m *Metrics) deleteSeries(name string) {
-	prefix, hasStar := strings.CutSuffix(name, "*")
-	if hasStar && m.families[prefix] != nil {
-		return
-	}
-
 	for _, vec := range []*prometheus.HistogramVec{m.wait, m.hold, m.handoff} {
 		vec.DeleteLabelValues(name)
 	}

@@ -1,10 +1,14 @@
 package metrics_test
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -65,7 +69,7 @@ func TestFamilies(t *testing.T) {
 		"a customer returns":    {uses{customers, customers[:1]}, 1, counts{"customer/*": 201}},
 		"a lock of the others":  {uses{customers[:100], {"ledger"}, customers, {"ledger"}}, 3, counts{metrics.Other: 1, "ledger": 1}},
 		"fixed names":           {uses{{"shop/report"}, numbered("shop/%d", 150), {"shop/report", "shop/audit"}}, 3, counts{"shop/report": 2, "shop/audit": 1}},
-		"the longest prefix":    {uses{numbered("shop/job%d", 60), numbered("shop/customer/%d", 300)}, 61, counts{"shop/job0": 1, "shop/customer/*": 260}},
+		"a longer prefix":       {uses{numbered("shop/job%d", 60), numbered("shop/customer/%d", 300)}, 61, counts{"shop/job0": 1, "shop/customer/*": 260}},
 		"an ID in the middle":   {uses{numbered("customer:%d:cart", 300)}, 1, counts{"customer:*": 200}},
 		"two families":          {uses{customers, numbered("order-%d", 300)}, 2, counts{"customer/*": 200, "order-*": 201}},
 		"no separator":          {uses{numbered("c%d", 300)}, 101, counts{metrics.Other: 200}},
@@ -73,7 +77,7 @@ func TestFamilies(t *testing.T) {
 		"20 are a family":       {uses{numbered("c%d", 80), customers}, 81, counts{"customer/*": 280}},
 		"a family has a label":  {uses{customers, numbered("c%d", 100)}, 101, counts{metrics.Other: 1}},
 		"folded names are gone": {uses{numbered("a/b/%d", 101), numbered("c%d", 99), {"a/1"}}, 101, counts{metrics.Other: 1}},
-		"a name with a star":    {uses{{"a/1/*"}, numbered("a/1/%d", 100), numbered("a/%d", 100), {"a/1/0"}}, 2, counts{"a/1/*": 3}},
+		"a name with a star":    {uses{{"a/*"}, numbered("a/%d", 100), {"a/*"}}, 1, counts{"a/*": 3}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := metrics.New(metrics.Options{})
@@ -91,6 +95,46 @@ func TestFamilies(t *testing.T) {
 			observe(plain, conch.GaveUp, numbered("%d", tt.labels)...)
 			if len(got) != tt.labels || testutil.CollectAndCount(m) != testutil.CollectAndCount(plain) {
 				t.Errorf("there are %d metrics, want those of %d labels: %v", testutil.CollectAndCount(m), tt.labels, got)
+			}
+		})
+	}
+}
+
+// However its IDs look, a kind of lock ends up under one label, and leaves the others to later locks.
+func TestIDsHaveOneFamily(t *testing.T) {
+	start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	hash := func(n int) [32]byte { return sha256.Sum256(fmt.Append(nil, n)) }
+	uuid := func(first []byte, n int) string {
+		h := hash(n)
+		return fmt.Sprintf("%x-%x-%x-%x-%x", first, h[4:6], h[6:8], h[8:10], h[10:16])
+	}
+	for kind, tt := range map[string]struct {
+		name   func(n int) string
+		family string
+	}{
+		"hashes":       {func(n int) string { return fmt.Sprintf("blob/%x", hash(n)) }, "blob/*"},
+		"random UUIDs": {func(n int) string { h := hash(n); return "order/" + uuid(h[:4], n) }, "order/*"},
+		"UUIDs that begin with the time": {func(n int) string {
+			return "order/" + uuid(binary.BigEndian.AppendUint32(nil, uint32(27451733+n/130)), n)
+		}, "order/*"},
+		"UUIDs that begin with letters": {func(n int) string { return "order/" + uuid([]byte{0xab, 0xcd, 0xef, 0xaa + byte(n%6)}, n) }, "order/*"},
+		"dates":                         {func(n int) string { return "report-" + start.AddDate(0, 0, n).Format(time.DateOnly) }, "report-*"},
+		"times":                         {func(n int) string { return start.Add(time.Duration(n) * time.Minute).Format("log/2006/01/02/15:04") }, "log/*"},
+		"tenants with numbers":          {func(n int) string { return fmt.Sprintf("tenant/t%d/invoice/%d", n/100, n) }, "tenant/*"},
+		"a tenant with a name":          {func(n int) string { return fmt.Sprintf("tenant/acme/invoice/%d", n) }, "tenant/acme/invoice/*"},
+		"a digit in front":              {func(n int) string { return fmt.Sprintf("s3/bucket/%d", n) }, "s3/bucket/*"},
+	} {
+		t.Run(kind, func(t *testing.T) {
+			const count = 10_000
+			m := metrics.New(metrics.Options{})
+			for n := range count {
+				observe(m, conch.GaveUp, tt.name(n))
+			}
+			observe(m, conch.GaveUp, "ledger")
+
+			want := map[string]float64{tt.family: count - metrics.DefaultLocks, "ledger": 1}
+			if got := byLock(t, m, "conch_lock_give_ups_total"); !maps.Equal(got, want) {
+				t.Errorf("got %v, want %v", got, want)
 			}
 		})
 	}
