@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -76,6 +77,51 @@ func kindOfComment(text string) kind {
 		return malformedComment
 	}
 	return plainComment
+}
+
+// isRemark reports whether a line is a plain comment, but neither empty nor a job that is commented out.
+func (l line) isRemark() bool {
+	if l.kind != plainComment || l.text == "" {
+		return false
+	}
+	// Ansible's marker has the name of a job, which may be any text. The job itself always follows.
+	return strings.HasPrefix(l.text, "#Ansible:") || !hasJob(l.text)
+}
+
+// hasJob reports whether a comment has a schedule that is followed by a command. The schedule may
+// stand anywhere, because people put words such as DISABLED before a job.
+func hasJob(comment string) bool {
+	// The job may have been commented out because it lacks one of its five fields.
+	const enoughFields = 4
+	abbreviations := []string{"@reboot", "@every", "@hourly", "@daily", "@midnight", "@weekly", "@monthly", "@yearly", "@annually"}
+	isSeparator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune("#:;", r) }
+
+	fields := 0 // of the schedule that the latest words form
+	for word := range strings.FieldsFuncSeq(strings.ToLower(comment), isSeparator) {
+		switch {
+		case isNumericField(word), fields > 0 && isNamedField(word):
+			fields++
+		case fields >= enoughFields:
+			return true
+		case slices.Contains(abbreviations, word):
+			fields = enoughFields
+		default:
+			fields = 0
+		}
+	}
+	return false
+}
+
+// isNumericField reports whether a word has only the characters of a time field such as */5 or 1-3,7.
+func isNumericField(word string) bool {
+	return strings.ContainsAny(word, "*?"+digits) && strings.Trim(word, "*?/,-~"+digits) == ""
+}
+
+// isNamedField reports whether a word in lower case begins like a time field such as jan or mon-fri.
+func isNamedField(word string) bool {
+	const names = "jan feb mar apr may jun jul aug sep oct nov dec sun mon tue wed thu fri sat"
+	first, _, _ := strings.Cut(strings.ReplaceAll(word, ",", "-"), "-")
+	return slices.Contains(strings.Fields(names), first)
 }
 
 // check finds the faults that any kind of line can have.

@@ -68,7 +68,7 @@ type parser struct {
 	env      []string          // all assignments, in their order
 	values   map[string]string // the latest value of each variable
 	defaults Job               // the flags of a job without a comment
-	comment  *comment          // in the previous line
+	comment  *comment          // the conch comment that still waits for its job
 	repeats  map[string]int    // how often each generated name was taken already
 
 	sawJob, sawDefaults, sawZone, warnedOfSendmail bool
@@ -89,15 +89,7 @@ func (p *parser) warn(line int, text string) {
 }
 
 func (p *parser) read(l line) {
-	above := p.comment
-	p.comment = nil
-	switch {
-	case above == nil, l.kind == jobLine:
-	case l.kind == jobComment:
-		p.warn(above.line, "this conch comment has no effect, because another one follows: write the name and all flags in one, as in: # conch: report --max-time 2h")
-	default: // The job may be commented out, and the next one must not get its name.
-		p.warn(above.line, "this conch comment has no effect, because the line directly below it is not a job")
-	}
+	above := p.takeComment(l)
 	if err := l.check(); err != nil {
 		p.refuse(l.number, err)
 		return
@@ -114,12 +106,34 @@ func (p *parser) read(l line) {
 		err = p.readJob(l, above)
 	}
 	p.refuse(l.number, err)
-	if l.kind == jobLine && above != nil {
+	if above != nil {
 		p.effective = append(p.effective, above.text)
 	}
 	if l.kind != plainComment && l.kind != jobComment {
 		p.effective = append(p.effective, l.text)
 	}
+}
+
+// takeComment returns the conch comment that applies to a line, or nil. A conch comment waits for its
+// job across remarks, and any other line ends that wait.
+func (p *parser) takeComment(l line) *comment {
+	above := p.comment
+	if above == nil || l.isRemark() {
+		return nil
+	}
+
+	p.comment = nil
+	switch {
+	case l.kind == jobLine:
+		return above
+	case l.kind == jobComment:
+		p.warn(above.line, "this conch comment has no effect, because another one follows: write the name and all flags in one, as in: # conch: report --max-time 2h")
+	case l.kind == plainComment && l.text != "": // The next job must not get the name of this one.
+		p.warn(above.line, fmt.Sprintf("this conch comment has no effect, because line %d looks like a job that is commented out: if the comment is meant for a later job, move it directly above that job", l.number))
+	default:
+		p.warn(above.line, "this conch comment has no effect, because no job follows it: only plain comments may stand between the two, and no empty line")
+	}
+	return nil
 }
 
 func (p *parser) readDefaults(l line) error {
