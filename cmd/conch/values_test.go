@@ -66,6 +66,40 @@ func TestEveryFlagReadsAlike(t *testing.T) {
 	})
 }
 
+func TestFixedWordsInAnotherCase(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ command, flag, text, want string }{
+		{"peer", "log-level", "WARN", "warn"},
+		{"join", "log-format", "JSON", "json"},
+		{"peer", "network", "WAN", "wan"},
+		{"peer", "algorithm", "Ricart-Agrawala", "ricart-agrawala"},
+		{"init", "replace-after", "Off", "off"},
+		{"invite", "rights", "See,TAKE", "[see,take]"},
+		{"lock", "every", "Day", "day"},
+		{"demo", "discovery", "Serf", "serf"},
+		{"sim", "faults", "NONE", "none"},
+		{"compare", "load", "Heavy", "heavy"},
+		{"compare", "algorithms", "Relay Lamport", "[relay,lamport]"},
+		{"lock", "every", "1M", "1M"},
+		{"lock", "once", "Day", "Day"},
+		{"peer", "name", "Web", "Web"},
+	} {
+		if got, stderr := parse(t, []string{c.command}, c.flag, "--"+c.flag, c.text); got != c.want || stderr != "" {
+			t.Errorf("%s --%s %s is %q, want %q: %s", c.command, c.flag, c.text, got, c.want, stderr)
+		}
+	}
+
+	file := filepath.Join(t.TempDir(), "a.toml")
+	const text = "name = 'a'\nlog-level = 'WARN'\nlog-format = 'Json'\nalgorithm = 'Lamport'\n[peers]\na = '127.0.0.1:7400'\n"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, stderr := runConch(t, "config", "check", file); code != exit.OK {
+		t.Errorf("the file is refused: %s", stderr)
+	}
+	conchtest.Refuses(t, rootCommand(), "voters replace-after OFF --addr unix:"+filepath.Join(t.TempDir(), "no"), exit.NoPeer, "no peer")
+}
+
 func TestOwnerSwallowsNoFlag(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{

@@ -31,10 +31,12 @@ func (l *listValue) Set(text string) error {
 
 // addListReader lets a flag take a list in any form that [words.Split] reads.
 func addListReader(f *pflag.Flag, entries pflag.SliceValue) {
-	switch f.Name {
-	case "and", "also": // Each value is one lock, or the addresses of one client.
+	switch {
+	case f.Name == "and", f.Name == "also": // Each value is one lock, or the addresses of one client.
 		return
-	case "locks":
+	case takesWords(f):
+		f.Value = &listValue{value{Value: f.Value, read: readWordList}, entries}
+	case f.Name == "locks":
 		f.Value = &listValue{value{Value: f.Value, read: readLocks}, entries}
 	default:
 		f.Value = &listValue{value{Value: f.Value, read: readList}, entries}
@@ -47,6 +49,8 @@ func addListReader(f *pflag.Flag, entries pflag.SliceValue) {
 func readList(text string) (string, string, error) {
 	return strings.Join(words.Split(text), ","), "", nil
 }
+
+func readWordList(text string) (string, string, error) { return readList(lowerWords(text)) }
 
 // readLocks warns about a space, which is part of a lock's name but separates the entries of other lists.
 func readLocks(text string) (translated, warning string, err error) {

@@ -57,13 +57,37 @@ func addReader(f *pflag.Flag) {
 	case "int", "int64", "uint", "uint64":
 		read = readNumber
 	case "string":
-		if read = readText; IsPath(f) {
-			read = readPath
-		}
+		read = textReader(f)
 	default:
 		return
 	}
 	f.Value = &value{Value: f.Value, read: read}
+}
+
+// textReader returns the reader for a flag that takes a string.
+func textReader(f *pflag.Flag) reader {
+	switch {
+	case IsPath(f):
+		return readPath
+	case takesWords(f):
+		return func(text string) (string, string, error) { return readText(lowerWords(text)) }
+	}
+	return readText
+}
+
+// takesWords reports whether a flag chooses among fixed words. Some of these flags also take a duration.
+func takesWords(f *pflag.Flag) bool {
+	const names = "algorithm algorithms discovery every faults load log-format log-level network replace-after rights"
+	return slices.Contains(strings.Fields(names), f.Name)
+}
+
+// lowerWords puts fixed words into lower case. It leaves a duration alone, because 1M may be meant as
+// a month, and must not become a minute.
+func lowerWords(text string) string {
+	if strings.ContainsAny(text, "0123456789") {
+		return text
+	}
+	return strings.ToLower(text)
 }
 
 const pathAnnotation = "path"

@@ -23,9 +23,9 @@ const (
 // Words are the actions as people write them, the first one first.
 var Words = [...]string{"see", "take", "ask", "end", "voters"}
 
-// ParseAction returns what a word allows.
+// ParseAction returns what a word allows. Its letter case does not matter.
 func ParseAction(word string) (Action, error) {
-	if i := slices.Index(Words[:], word); i >= 0 {
+	if i := slices.Index(Words[:], strings.ToLower(word)); i >= 0 {
 		return 1<<i | See, nil
 	}
 	if near := words.Nearest(word, Words[:]); near != "" {

@@ -160,10 +160,11 @@ func Named(typed string) (Identity, error) {
 
 // principal returns a name of a file as an Identity has it.
 func principal(typed string, lookup Lookup) (string, error) {
-	if typed == anyone {
-		return typed, nil
+	if strings.ToLower(typed) == anyone {
+		return anyone, nil
 	}
 	kind, name, found := strings.Cut(typed, ":")
+	kind = strings.ToLower(kind) // Only the name keeps its letter case.
 	switch {
 	case typed == "*":
 		return "", errors.New(`write "anyone" for everybody`)
@@ -172,7 +173,7 @@ func principal(typed string, lookup Lookup) (string, error) {
 	case strings.TrimSpace(name) != name || name == "":
 		return "", fmt.Errorf("%q: write the name right after the colon, as in %s:NAME", typed, kind)
 	case kind == kindProgram || kind == kindPeer:
-		return typed, checkCertified(certs.Identity{Kind: certs.Kind(kind), Name: name})
+		return kind + ":" + name, checkCertified(certs.Identity{Kind: certs.Kind(kind), Name: name})
 	}
 	if id, err := strconv.ParseUint(name, 10, 32); err == nil {
 		return kind + ":" + strconv.FormatUint(id, 10), nil

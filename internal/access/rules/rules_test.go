@@ -59,6 +59,18 @@ func TestWords(t *testing.T) {
 	}
 }
 
+// The fixed words may have any letter case, but names may not.
+func TestLetterCase(t *testing.T) {
+	s := parse(t, "[[rule]]\nwho = ['Program:report', 'USER:anna']\nlocks = 'x'\nmay = 'TAKE'\n"+
+		"[[rule]]\nwho = 'Anyone'\nlocks = 'y'\nmay = 'See'\n")
+	if !s.Allowed(Program("report"), Take, "x") || !s.Allowed(anna, Take, "x") || !s.Allowed(nobody, See, "y") {
+		t.Error("a rule does not apply")
+	}
+	if s.Allowed(Program("Report"), Take, "x") || s.Allowed(anna, Take, "X") || s.Allowed(nobody, Take, "y") {
+		t.Error("a rule allows too much")
+	}
+}
+
 // Who is meant by each way to say it, and who is not.
 func TestWho(t *testing.T) {
 	report, a := Program("report"), Peer("a")
@@ -132,7 +144,6 @@ func TestWrong(t *testing.T) {
 		{"a word that is not there", rule(`"anyone"`, `"x"`, `["see", "tak"]`), `F:5: may: there is no word "tak"; did you mean "take"?`},
 		{"voters of one lock", rule(`"anyone"`, `"x"`, `"voters"`), `F:2: the voters belong to all locks, so a rule with "voters" needs locks = "*"`},
 		{"another", rule(`"anyone"`, `"x"`, `"everything"`), `F:5: may: there is no word "everything"; use see, take, ask, end and voters`},
-		{"in upper case", rule(`"anyone"`, `"x"`, `"SEE"`), `F:5: may: there is no word "SEE"`},
 		{"an empty word", rule(`"anyone"`, `"x"`, `""`), `F:5: may: there is no word ""`},
 		{"a star in the middle", rule(`"anyone"`, `"a*b"`, `"see"`), `F:4: locks: "a*b": a * can only be the last character`},
 		{"two stars", rule(`"anyone"`, `"a**"`, `"see"`), `F:4: locks: "a**": a * can only be the last character`},

@@ -61,6 +61,9 @@ func (p *parser) cutSchedule(text string) (expression, rest string, err error) {
 	for i := range fields {
 		fields[i], text = cutWord(text)
 	}
+	if len(fields) == 1 {
+		fields[0] = strings.ToLower(fields[0])
+	}
 	switch next, _ := cutWord(text); {
 	case fields[0] == "@reboot":
 		err = errors.New("@reboot is about one machine: leave this line to cron")

@@ -113,6 +113,12 @@ func isUnit(text string) bool { return text == Day || text == Week || text == Mo
 // Cron starts a job at a fixed time once when the clocks repeat that time, and right after the
 // change when they skip it. A job whose minute or hour begins with "*" simply follows the clocks.
 func Cron(text, zone string) (Schedule, error) {
+	// The text is stored, and earlier releases read an abbreviation only in lower case.
+	words := strings.Fields(text)
+	if len(words) == 1 && strings.HasPrefix(words[0], "@") {
+		text = strings.ToLower(text)
+	}
+
 	e, err := parseExpression(text)
 	if err != nil {
 		return Schedule{}, err

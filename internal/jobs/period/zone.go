@@ -17,6 +17,9 @@ func CheckZone(name string) error {
 // loadZone accepts only names that mean the same on every machine. An empty name is UTC.
 func loadZone(name string) (*time.Location, error) {
 	name = cmp.Or(strings.TrimSpace(name), "UTC")
+	if strings.EqualFold(name, "UTC") {
+		return time.UTC, nil
+	}
 	if strings.EqualFold(name, "local") || name == "localtime" {
 		return nil, fmt.Errorf("the zone %q may differ between machines: name one, such as Europe/Berlin", name)
 	}
