@@ -10,6 +10,7 @@ import (
 	"github.com/go-co-op/gocron/v2"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/view"
 )
 
 const (
@@ -60,7 +61,7 @@ func (l *locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
 	key, err := l.key(time.Now())
 	if err == nil {
 		r.mutex = l.peer.Mutex(job).With(conch.Once(key))
-		err = r.acquire(ctx)
+		err = r.acquire(ctx, l.peer)
 	}
 	if err != nil {
 		if !errors.Is(err, conch.ErrDone) && ctx.Err() == nil { // gocron tells only listeners.
@@ -87,12 +88,26 @@ type run struct {
 // quietly is for a run that would be warned of its own earlier hold.
 func quietly() conch.Option { return conch.WithWarnings(func(string) {}) }
 
+// errStandBack ends a call of Lock before it has recorded the beginning of a run.
+var errStandBack = errors.New("the previous run may still go on")
+
 // acquire waits for the lock. If the previous run may still go on, it lets that one go first.
-func (r *run) acquire(ctx context.Context) (err error) {
-	if r.hold, err = r.mutex.Lock(ctx); err != nil || !r.hold.Unfinished() {
+func (r *run) acquire(ctx context.Context, peer Peer) (err error) {
+	// A run that began only to stand back would count as a failure. Lock warns of an unfinished run
+	// before it begins the next one, so the warning is the moment to withdraw.
+	first, withdraw := context.WithCancelCause(ctx)
+	defer withdraw(nil)
+	warn := func(text string) {
+		r.log.Warn("conch: " + text)
+		if first.Err() == nil && mayBeUnfinished(first, peer, r.mutex.Name()) {
+			withdraw(errStandBack)
+		}
+	}
+	r.hold, err = r.mutex.Lock(first, conch.WithWarnings(warn))
+	if !errors.Is(err, errStandBack) {
 		return err
 	}
-	_ = r.hold.Unlock() // Whether it was lost by now makes no difference.
+
 	select {
 	case <-time.After(standBack):
 	case <-ctx.Done():
@@ -100,6 +115,26 @@ func (r *run) acquire(ctx context.Context) (err error) {
 	}
 	r.hold, err = r.mutex.Lock(ctx, quietly())
 	return err
+}
+
+// mayBeUnfinished reports whether a warning may be about a run that has left no result. Other
+// warnings can come with every run, and must not delay it.
+func mayBeUnfinished(ctx context.Context, peer Peer, lock string) bool {
+	records, ok := peer.(interface {
+		History(ctx context.Context, lock string) (view.History, error)
+	})
+	if !ok {
+		return true
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, standBack)
+	defer cancel()
+	history, err := records.History(ctx, lock)
+	if err != nil || history.Incomplete != "" {
+		return true
+	}
+	job := history.Job
+	return job != nil && (job.Failing || job.Running != nil || job.Unknown != nil)
 }
 
 // keep takes the lock again whenever it is lost, until the job has returned.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/adapters/conchgocron"
+	"github.com/conchlock/conch/conchtest"
 )
 
 // gocron unlocks in a deferred call, which also runs while a panic ends the program.
@@ -43,6 +44,70 @@ func TestLockerRecordsPanicAsFailure(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Standing back for a run that has left no result is no further run, however many schedulers wait.
+func TestLockerCountsOneFailureForOneRun(t *testing.T) {
+	t.Parallel()
+	for name, peerOf := range map[string]func(*conch.Peer) conchgocron.Peer{
+		"a peer":       func(p *conch.Peer) conchgocron.Peer { return p },
+		"only a Mutex": func(p *conch.Peer) conchgocron.Peer { return struct{ conchgocron.Peer }{p} },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster, began := conchtest.New(t, 3), make(chan bool, 3)
+			schedule := func(peer string) {
+				task := gocron.NewTask(func() { began <- true; time.Sleep(time.Second) })
+				start(t, now(), task, gocron.WithDistributedLocker(conchgocron.NewLocker(peerOf(cluster.Peer(peer)), year)))
+			}
+			schedule("a")
+			<-began
+			schedule("b")
+			schedule("c")
+			synctest.Wait()
+			cluster.Crash("a")
+			time.Sleep(time.Minute)
+
+			history, err := cluster.Peer("b").History(t.Context(), "report")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if job := history.Job; len(began) != 1 || job.Success == nil || job.Failure == nil || job.Failure.Count != 1 {
+				t.Errorf("%s: %d further runs, the success %+v and the failure %+v", name, len(began), job.Success, job.Failure)
+			}
+		})
+	}
+}
+
+// A warning about something else, such as a changed schedule, is no reason to stand back.
+func TestLockerIsNotDelayedByOtherWarnings(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		peer, warnings := local(t), 0
+		run := func(lock string, every time.Duration) {
+			m := peer.Mutex(lock).With(conch.Every(every, 0), conch.WithWarnings(func(string) { warnings++ }))
+			if err := m.Do(t.Context(), func(context.Context, conch.Token) error { return nil }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		run("report", time.Hour)
+		run("twin", time.Hour)
+		run("twin", year)
+		if warnings != 1 {
+			t.Fatalf("a changed schedule causes %d warnings", warnings)
+		}
+
+		asked := time.Now()
+		lock, err := conchgocron.NewLocker(peer, year).Lock(t.Context(), "report")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(asked); took > time.Second {
+			t.Errorf("the run begins after %s", took)
+		}
+		if err := lock.Unlock(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A Task is done only if its function has run and returned nil.
