@@ -63,6 +63,7 @@ func Backup() *cobra.Command {
 			"not let you see all locks.",
 		Example: "  conch backup /var/backups/conch.backup",
 	}
+	cmd.Annotations = map[string]string{exit.Stream: ""}
 	o.add(cmd, o.runBackup)
 	exit.AddJSON(cmd, "file, and the number of locks")
 	return cmd

@@ -90,13 +90,18 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	prepare(root)
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		if streams(cmd) {
+			root.SetOut(stdout)
+			root.SetErr(stderr)
+		}
 		warnValues(cmd)
 		return checkTyped(cmd, args)
 	}
 	root.SetArgs(args)
 	root.SetIn(stdin)
-	root.SetOut(stdout)
-	root.SetErr(stderr)
+	answerOut, answerErr := answerOutputs(stdout, stderr)
+	root.SetOut(answerOut)
+	root.SetErr(answerErr)
 	cmd, err := root.ExecuteContextC(ctx)
 	stderr = cmd.ErrOrStderr() // The command may have set one that cannot block.
 	exit, ok := errors.AsType[Error](err)

@@ -62,7 +62,7 @@ func TestPeerOutlivesItsReaders(t *testing.T) {
 	}
 }
 
-// Any other command ends without a word when nobody reads what it writes.
+// Any other command ends without a word if its reader has gone before it writes.
 func TestWriterOfAPipeEnds(t *testing.T) {
 	t.Parallel()
 	r, w, err := os.Pipe()

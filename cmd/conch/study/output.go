@@ -130,7 +130,7 @@ func (w *written) print(stdout io.Writer) error {
 
 // checkBeside refuses a file that is the standard output, where the JSON goes.
 func checkBeside(stdout io.Writer, paths ...string) error {
-	file, ok := stdout.(*os.File)
+	file, ok := stdout.(interface{ Stat() (os.FileInfo, error) })
 	if !ok {
 		return nil
 	}

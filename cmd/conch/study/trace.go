@@ -89,6 +89,7 @@ func exportCommand(format, short, long string, write func(w io.Writer, dir strin
 			return result.print(cmd.OutOrStdout())
 		},
 	}
+	cmd.Annotations = map[string]string{exit.Stream: ""}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "file to write (default: standard output)")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "with -o: "+writtenUsage)
 	return cmd
