@@ -24,10 +24,14 @@ type access struct {
 	invited bool // The certificate is that of a credential.
 	learns  bool // So are the addresses, and the peers tell later ones.
 	follows bool // The address is the default, and may change until a peer has run.
+
+	cert, ca []byte               // those of the credential
+	file     *credential.Rereader // It is nil unless the credential can be read again.
 }
 
-// access applies the environment and the defaults to Addr, TLS and Credential.
-func (cfg *Config) access() (a access, err error) {
+// access applies the environment and the defaults to Addr, TLS and Credential. File is where
+// Credential was read from, or empty.
+func (cfg *Config) access(file string) (a access, err error) {
 	var c credential.Credential
 	hasTLS := cfg.TLS != conch.TLS{}
 	switch a.addr = cfg.Addr; {
@@ -41,6 +45,7 @@ func (cfg *Config) access() (a access, err error) {
 		return a, err
 	default:
 		c, err = credential.FromEnvironment()
+		file = credential.File()
 		// Container images set the address of a socket for all their programs.
 		if addr := os.Getenv(local.AddrEnv); a.addr == "" && hasTCP(addr) {
 			a.addr = addr
@@ -56,6 +61,7 @@ func (cfg *Config) access() (a access, err error) {
 		return a, errors.New("the credential has no address, because no member serves remote clients; give one with --addr or Config.Addr")
 	}
 	a.invited, a.learns, a.addr = true, a.addr == "", cmp.Or(a.addr, strings.Join(c.Addrs, ","))
+	a.cert, a.ca, a.file = c.Cert, c.CA, credential.NewRereader(file)
 	a.tls.Config, err = c.TLS()
 	return a, err
 }

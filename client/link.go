@@ -50,15 +50,21 @@ func targetOf(key string) target {
 // link makes calls to one target. It connects when it is used.
 type link struct {
 	target
-	wire   *local.Wire
-	client *connect.Client
-	calls  conchv1connect.LocksClient
+	identity *identity
+	wire     *local.Wire
+	client   *connect.Client
+	calls    conchv1connect.LocksClient
 }
 
 // newLink returns a link with connections of its own. The first one is only used if admit returns
 // true, or is nil. The caller must close the link.
 func (d *directory) newLink(t target, admit func() bool) *link {
-	l, admitted := &link{target: t}, sync.OnceValue(func() bool { return admit == nil || admit() })
+	return d.newLinkAs(d.identity.Load(), t, admit)
+}
+
+// newLinkAs is newLink with a given identity.
+func (d *directory) newLinkAs(who *identity, t target, admit func() bool) *link {
+	l, admitted := &link{target: t, identity: who}, sync.OnceValue(func() bool { return admit == nil || admit() })
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if _, port, _ := net.SplitHostPort(addr); t.ip != "" {
 			addr = net.JoinHostPort(t.ip, port)
@@ -70,7 +76,7 @@ func (d *directory) newLink(t target, admit func() bool) *link {
 		}
 		return conn, err
 	}
-	l.wire, _ = local.DialWith(dial, t.addr, d.certs) // local.Split has checked the address.
+	l.wire, _ = local.DialWith(dial, t.addr, who.certs) // local.Split has checked the address.
 	l.wire.Invited = d.invited
 	l.client = connect.NewClient(l.wire)
 	l.calls = conchv1connect.NewLocksClient(l.client)

@@ -54,7 +54,8 @@ func (d *directory) choose() (*link, error) {
 		return nil, err
 	}
 	d.prune(targets)
-	if len(targets) == 1 && !d.learns {
+	// With a credential file, even the only peer is asked first, so that a refusal does not fail the call.
+	if len(targets) == 1 && !d.learns && d.file == nil {
 		return d.link(targets[0]), nil
 	}
 	d.mu.Lock()
@@ -121,7 +122,7 @@ func (d *directory) search(ctx context.Context, targets []target) iter.Seq2[memb
 					if t := targetOf(a.Addr); !asking[t] { // A second call would use the same link.
 						asking[t] = true
 						go func() {
-							roll, err := d.link(t).roll(ctx)
+							roll, err := d.rollAt(ctx, t)
 							report(result{failover.Event{Kind: failover.Failed, Call: a.Call}, member{t, roll}, err})
 						}()
 					}

@@ -19,6 +19,7 @@ spec:
             runAsNonRoot: true
             runAsUser: 65532
             runAsGroup: 65532
+            fsGroup: 65532
             seccompProfile:
               type: RuntimeDefault
           containers:
@@ -28,9 +29,10 @@ spec:
                         "--lease", "5m", "--wait", "1h", "--",
                         "sh", "-c", "echo inside, with token $CONCH_TOKEN"]
               env:
-                - name: CONCH_CREDENTIAL
-                  valueFrom:
-                    secretKeyRef: {name: conch-jobs, key: credential}
+                - {name: CONCH_CREDENTIAL_FILE, value: /run/secrets/conch/credential}
+              # Kubernetes updates this file when the secret changes. It updates no variable, and no mount with subPath.
+              volumeMounts:
+                - {name: credential, mountPath: /run/secrets/conch, readOnly: true}
               # Without a request, a job that computes on a busy node gets too little CPU time to renew its lock.
               resources:
                 requests: {cpu: 100m, memory: 64Mi}
@@ -39,3 +41,8 @@ spec:
                 readOnlyRootFilesystem: true
                 capabilities:
                   drop: ["ALL"]
+          volumes:
+            - name: credential
+              secret:
+                secretName: conch-jobs
+                defaultMode: 288 # 0440

@@ -18,7 +18,7 @@ import (
 // itself, because all users of a machine can see command lines.
 type credentialFlag struct {
 	file string
-	text string // The file is read only once, since it may be a pipe.
+	text string // The file may be a pipe, so only a client reads it again, and only if it is a regular file.
 }
 
 func (c *credentialFlag) add(f *pflag.FlagSet) {

@@ -25,6 +25,10 @@ func Revoked(name string, fromSecret bool, r view.Revoked) string {
 	default:
 		say("%s is revoked (version %d).", name, r.Version)
 	}
+	if len(r.Credentials) > 0 {
+		say("A running client goes on if its credential file now has a valid credential with the same name. " +
+			"To give any other client a new credential, or one of release 0.13 or earlier, restart it.")
+	}
 	if len(r.Invitations) > 0 && !r.NewCA {
 		say("Machines that have joined with it stay members. To find them, search the audit log of each member for %s.", name)
 	}

@@ -12,6 +12,7 @@ func TestRevoked(t *testing.T) {
 		"x is revoked: 01, 02 (version 7).\n":                                 {Version: 7, Credentials: []string{"01", "02"}},
 		"accept a revoked credential until they hear from another member: b.": {Version: 7, Credentials: []string{"x"}, Unaware: []string{"b"}},
 		"do not know yet: b, c. They cannot admit":                            {Version: 7, Invitations: []string{"x"}, Unaware: []string{"b", "c"}},
+		"goes on if its credential file now has":                              {Version: 7, Credentials: []string{"x"}},
 		"If it is a founding file":                                            {Version: 7, Invitations: []string{"x"}, CAExposed: true},
 		"does not say which members know":                                     {},
 	} {

@@ -22,6 +22,8 @@ type Client struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Lookup returns the IP addresses of a host name.
 	Lookup func(ctx context.Context, host string) ([]string, error)
+	// CredentialFile is the file from which the command has read Config.Credential, or empty.
+	CredentialFile string
 }
 
 // RealClient returns the machine's clock and network.

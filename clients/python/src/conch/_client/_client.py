@@ -270,7 +270,7 @@ class Client:
             # Otherwise an idle program would cost the peers a handshake every second.
             if isinstance(self._failure, Refused) and not self._callers and not self._holds:
                 raise copy.copy(self._failure)
-            await link.upgrade()
+            await self._cluster.connect(link)
             answer = await self._look_for(named, link, action.open) if named else None
             if named and answer is not None:
                 self._offer, self._failures[action.addr] = (link, named), _NoBetter()

@@ -12,6 +12,7 @@ from .._thread._loop import spawn
 from ._address import UNIX, follow, host_and_port
 from ._http import Target
 from ._link import Link, Message
+from ._replacement import Replacement
 from ._resolve import Resolver
 from ._tls import Credentials
 
@@ -102,6 +103,7 @@ class Cluster:
         self._credentials, self._learns, self._seed = credentials, learns, os.urandom(16)
         self._addrs = self._arrange(addrs) if learns else addrs
         self._resolver = Resolver()
+        self._replacement = Replacement(credentials) if credentials and credentials.file else None
         self._ips: dict[str, list[str]] = {}
         self._lookups: dict[str, asyncio.Task[None]] = {}
         self._known: Member | None = None
@@ -179,6 +181,13 @@ class Cluster:
             for earlier in members[:i]:
                 if not member.may_be_with(earlier):
                     raise _other_cluster(earlier, member)
+
+    async def connect(self, link: Link) -> None:
+        """Make the first connection of a link. After a refusal, try the credential's file."""
+        if self._replacement:
+            await self._replacement.connect(link, self._known.id if self._known else 0)
+        else:
+            await link.upgrade()
 
     def admit(self, member: Member) -> None:
         """Raise an error if a peer is, or may be, of another cluster than the earlier ones."""

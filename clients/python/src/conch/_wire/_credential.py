@@ -10,18 +10,18 @@ import base64
 import contextlib
 import math
 import os
+import re
 import ssl
 import tempfile
 import zlib
 from collections.abc import Iterator
-from dataclasses import dataclass, field
 from pathlib import Path
 
 from .._clock import now
 from .._errors import ConchError, Denied
 from . import _secret
 from ._address import UNIX, read_text, split
-from ._tls import JOIN_PROTOCOL, new_context
+from ._tls import JOIN_PROTOCOL, Credential, new_context
 
 ENV, FILE_ENV = "CONCH_CREDENTIAL", "CONCH_CREDENTIAL_FILE"
 
@@ -33,14 +33,9 @@ _MAKE_ONE = "conch invite --client NAME"
 _DAMAGED = f"the credential is damaged; copy it again, or get a new one with {_MAKE_ONE}"
 _LONGEST_PATH = 255  # Longer text is more likely a secret in another encoding.
 _NOT_YET_VALID, _EXPIRED = 9, 10  # These are OpenSSL's codes for a certificate.
-
-
-@dataclass(frozen=True)
-class Credential:
-    """The decoded string, with its certificates and its key loaded for TLS."""
-
-    addrs: list[str]
-    context: ssl.SSLContext = field(repr=False)
+_SPIFFE_ID = re.compile(rb"(?=(..)spiffe:)", re.IGNORECASE | re.DOTALL)
+_URI_TAG = 0x86  # In DER, a URI follows this byte and its length.
+_CLIENT_ID = re.compile(rb"spiffe://conch/program/([\w.-]+)")
 
 
 def in_environment() -> bool:
@@ -63,6 +58,15 @@ def from_environment() -> Credential:
                 f"{ENV} takes the credential itself; the name of a file goes into {FILE_ENV}"
             ) from None
         raise ConchError(f"{FILE_ENV if path else ENV}: {error}") from None
+
+
+def regular_file() -> str:
+    """Return the file that the environment names, or "" unless it can be read again.
+
+    No symbolic link is resolved, because Kubernetes replaces a secret by changing one.
+    """
+    path = _expand(os.environ.get(FILE_ENV, ""))
+    return str(Path(path).absolute()) if os.path.isfile(path) else ""
 
 
 def _is_path(text: str) -> bool:
@@ -119,11 +123,24 @@ def parse(text: str) -> Credential:
     parts = extract(text).split(".")
     try:
         addrs, ca, cert, key = (base64.urlsafe_b64decode(part + "==") for part in parts[1:5])
-        return Credential(split(addrs.decode() or []), _load(ca, cert, key))
+        return Credential(split(addrs.decode() or []), _load(ca, cert, key), ca, cert)
     except (ValueError, ssl.SSLError):
         raise ConchError(_DAMAGED) from None
     except OSError as error:
         raise ConchError(f"the credential needs a temporary file; set TMPDIR: {error}") from None
+
+
+def name_in(cert: bytes) -> str:
+    """Return the client's name in a certificate, or "" unless it has exactly one SPIFFE ID.
+
+    The module ssl decodes only the certificates of the other side.
+    """
+    places = list(_SPIFFE_ID.finditer(cert))
+    if len(places) != 1:
+        return ""
+    (tag, length), start = places[0][1], places[0].end(1)
+    found = _CLIENT_ID.fullmatch(cert[start : start + length])
+    return found[1].decode() if found and tag == _URI_TAG else ""
 
 
 def _load(ca: bytes, cert: bytes, key: bytes) -> ssl.SSLContext:

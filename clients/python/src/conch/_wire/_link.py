@@ -99,6 +99,7 @@ class Link:
         """The first connection reports its progress to connected, which may raise OSError."""
         self.target, self._credentials, self._connected = target, credentials, connected
         self.adopted = False  # It belongs to a session, so only that session's peer will do.
+        self.is_accepted = False  # The peer has accepted a credential that can be replaced.
         self.mux: _mux.Mux | None = None
         self._idle: list[Connection] = []
         self._busy: set[Connection] = set()
@@ -316,7 +317,10 @@ class Link:
         """Take a foreign certificate for that of a proxy for a while, if the link has a session.
 
         The search cannot decide that, because it does not run while the old connection works.
+        But a revocation closes that connection, and the search may then replace the credential.
         """
+        if self.is_accepted and not isinstance(refused, _credential.Foreign):
+            return NoPeer(f"the connection was closed, because {refused}")
         if not self.adopted or not isinstance(refused, _credential.Foreign):
             return refused
         if self._foreign.are_stale():

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import ssl
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -47,11 +47,22 @@ class TLS:
         return cls(cert, *others) if cert else None
 
 
+@dataclass(frozen=True)
+class Credential:
+    """The decoded string of a remote client, with its certificates and its key loaded for TLS."""
+
+    addrs: list[str]
+    context: ssl.SSLContext = field(repr=False)
+    ca: bytes = field(repr=False)
+    cert: bytes = field(repr=False)
+
+
 class Credentials:
     """Makes the context for each handshake, and judges who has answered."""
 
-    def __init__(self, tls: TLS | ssl.SSLContext, invited: bool = False):
-        self.invited = invited  # The context is that of a credential.
+    def __init__(self, tls: TLS | ssl.SSLContext):
+        self.credential: Credential | None = None  # The context is that of this credential.
+        self.file = ""  # The credential can be read again from this path.
         self._files: tuple[Path, ...] = ()
         self._contents: list[bytes] = []
         self._names = Names()
@@ -64,6 +75,22 @@ class Credentials:
             return
         self._files, self._names = _files_of(tls), Names(tls.names, tls.domain)
         self._reload()
+
+    @classmethod
+    def of(cls, credential: Credential, file: str = "") -> Credentials:
+        """Return the certificates of a remote client."""
+        credentials = cls(credential.context)
+        credentials.credential, credentials.file = credential, file
+        return credentials
+
+    @property
+    def invited(self) -> bool:
+        """Report whether the certificates are those of a credential."""
+        return self.credential is not None
+
+    def replace(self, credential: Credential) -> None:
+        """Use another credential for new connections."""
+        self.credential, self._context = credential, credential.context
 
     def context(self) -> ssl.SSLContext:
         """Return a context for the files as they are now or, if they do not fit, as they were."""
