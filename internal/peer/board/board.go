@@ -1,9 +1,3 @@
-// Package board asks all peers of a cluster what they know of its locks, for as long as
-// somebody looks, and puts that together. It also carries what somebody wants of a holder
-// to the holder's peer.
-//
-// Nothing here takes part in an algorithm: a view is for people, and for programs that
-// show it to people.
 package board
 
 import (

@@ -1,8 +1,3 @@
-// Package state keeps what must survive a peer's restart: how often it has
-// started, a ceiling of its Lamport clock, and a floor of the fencing tokens to
-// come. All only grow. Without a directory they start from the wall clock, and
-// are as good as that. After a stop in good order it also keeps what the peer
-// has promised; that is good for one start.
 package state
 
 import (
