@@ -1,6 +1,7 @@
 package archtest
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -38,25 +39,55 @@ func adapters(t *testing.T) []string {
 	return files
 }
 
+// requirement matches the version of the main module in a go.mod. The groups are the version and, for
+// a pseudo-version, its time and its commit.
+var requirement = regexp.MustCompile(`(?m)^\t` + regexp.QuoteMeta(mainModule) + ` (\S+?(?:(\d{14})-([0-9a-f]{12}))?)\r?$`)
+
+// required returns the version of the main module that a go.mod requires, and the revision of git for it.
+// The stamp is the time in a pseudo-version, and empty for a tag.
+func required(t *testing.T, file string) (version, stamp, revision string) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := requirement.FindStringSubmatch(string(text))
+	if m == nil {
+		t.Fatalf("%s does not require %s", file, mainModule)
+	}
+	return m[1], m[2], cmp.Or(m[3], "refs/tags/"+m[1])
+}
+
+// Whoever gets an adapter also gets the version of the main module that the adapter requires. That
+// must not be older than the latest release, or new users begin with faults that have been fixed.
+func TestAdaptersRequireTheLatestRelease(t *testing.T) {
+	files := adapters(t)
+	page, err := os.ReadFile("../../docs/upgrade.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	latest := regexp.MustCompile(`(?m)^\| (\d+\.\d+[.\d]*) \| ([0-9a-f]{7,}) \|`).FindStringSubmatch(string(page))
+	if latest == nil {
+		t.Fatal("docs/upgrade.md has no table of releases")
+	}
+	number, commit := latest[1], latest[2]
+
+	for _, file := range files {
+		version, _, revision := required(t, file)
+		includesRelease := exec.CommandContext(t.Context(), "git", "--git-dir=../../.git", "merge-base", "--is-ancestor", commit, revision)
+		if out, err := includesRelease.CombinedOutput(); err != nil {
+			t.Errorf("%s requires %s, which does not include release %s: require the commit %s or its tag. %s", file, version, number, commit, out)
+		}
+	}
+}
+
 // The go command ignores the replace directives of a dependency. So an adapter must require a
 // version of the main module that exists: a tag, or a commit of this history with its time.
 // A branch may still be rebased, so this is checked before a release.
 func TestAdaptersRequireARealVersion(t *testing.T) {
 	longtest.SkipUnlessDeep(t)
-	required := regexp.MustCompile(`(?m)^\t` + regexp.QuoteMeta(mainModule) + ` (\S+?(?:(\d{14})-([0-9a-f]{12}))?)$`)
 	for _, file := range adapters(t) {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		m := required.FindStringSubmatch(string(text))
-		if m == nil {
-			t.Fatalf("%s does not require %s", file, mainModule)
-		}
-		version, stamp, commit := m[1], m[2], m[3]
-		if commit == "" {
-			commit = "refs/tags/" + version
-		}
+		version, stamp, commit := required(t, file)
 		output(t, ".", nil, "git", "merge-base", "--is-ancestor", commit, "HEAD")
 		at := output(t, ".", []string{"TZ=UTC"}, "git", "log", "-1", "--no-show-signature", "--format=%cd", "--date=format-local:%Y%m%d%H%M%S", commit)
 		if stamp != "" && at != stamp {
