@@ -1,7 +1,6 @@
 package exit
 
 import (
-	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -11,6 +10,8 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"github.com/conchlock/conch/internal/sys/neterr"
 )
 
 // OutliveReaders lets the process go on when nobody reads its output any more: what it
@@ -91,7 +92,7 @@ func (p *answerPipe) Write(text []byte) (int, error) {
 	}
 
 	n, err := p.file.Write(rest)
-	readerHasLeft := errors.Is(err, syscall.EPIPE) || runtime.GOOS == "windows" // Windows has several codes for it.
+	readerHasLeft := neterr.Reset(err) || runtime.GOOS == "windows" // Its pipes have codes of their own.
 	if err != nil && !readerHasLeft {
 		return len(text) - len(rest) + n, err
 	}
