@@ -92,7 +92,7 @@ var mistakes = []struct{ what, test, in, old, new string }{
 	{"a founder does not watch its address", "LoadBalancerFoundsNothing", "sightings.watched", ">= quietTime", ">= 0"},
 	{"a name of several machines founds", "NameOfSeveralMachinesFoundsNothing", "joiner.checkOtherIPs", "g.key != first.key", "false"},
 	{"a name of a silent machine founds", "SilentAddressOfTheOnlyHost", "joiner.checkOtherIPs", "onlyHost && mayBeRival", "onlyHost && mayBeRival && false"},
-	{"a former member backs a founder", "FormerMember", "keys.belongedTo", "i != nil", "false"},
+	{"a former member backs a founder", "FormerMembersFoundNothing", "keys.belongedTo", "i != nil", "false"},
 	{"a host that has just turned out to be a former member backs a founder", "FormerMemberArrivesLate", "checkBacking", "case g.Backing.Former:", "case false:"},
 	{"a killed join forgets the membership", "FormerMemberRemembers", "inheritPast", "present.State != Empty", "true"},
 	{"another membership hides an earlier one", "FormerMemberRemembers", "keys.past", "slices.Clone(k.Past)", "[]string{}"},
