@@ -73,6 +73,8 @@ func recoverCommand() *cobra.Command {
 		Long: "Make the peer of DIR the only voter of a new cluster, with the notes and job records of all\n" +
 			"the directories. Give copies of those of all other surviving voters; they are only read.\n" +
 			"Stop all peers first, and run this as the peer's user.\n\n" +
+			"Also recover if most voters were reverted to snapshots, whatever conch status says. DIR is\n" +
+			"then the directory with the newest records.\n\n" +
 			"The command says what is at risk, and asks before it acts. The exit code is 1 if nothing\n" +
 			"was changed, except with --dry-run.",
 		Example: "  conch voters recover /var/lib/conch /tmp/copy-of-b",
@@ -178,7 +180,7 @@ func (r *recovery) risks() string {
 			"If it is refused because that version would have no majority, and the lost voters cannot come back, only a recovery helps.\n", r.plan.Undecided)
 	default:
 		text.WriteString("THE SURVIVORS ARE A MAJORITY. Start them and use conch voters replace, which risks nothing. " +
-			"But if conch status says that all locks wait for the records of the lost voters, only a recovery helps.\n")
+			"But only a recovery helps if most voters were reverted to snapshots, or if conch status says that all locks wait for the records of the lost voters.\n")
 	}
 	fmt.Fprintf(&text, "%s becomes the only voter of a new cluster, with the records of %s. It votes %s after its start.\n\n",
 		r.Peer, countLocks(r.Locks), r.Abstains.Round(100*time.Millisecond))

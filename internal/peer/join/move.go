@@ -261,8 +261,10 @@ func (m *mover) rejoin(ctx context.Context, own algo.Member) error {
 		return err
 	case admitter >= 0:
 		return m.apply(ctx, asker, own, members[admitter])
+	case m.oldCopy && asker.orphaned.Load():
+		return errRecovered
 	case m.oldCopy:
-		return m.awaitVoters(own)
+		return m.awaitVoters(own, replies)
 	}
 	return nil
 }
@@ -280,7 +282,7 @@ func (m *mover) hear(replies []reply) (later bool, err error) {
 	}
 	if slices.ContainsFunc(replies, func(r reply) bool { return r.excludes(m.known) }) {
 		m.keys.lockOut()
-		return false, cmp.Or(m.keys.write(m.Disk), errRemoved(m.keys.Name))
+		return false, cmp.Or(m.keys.write(m.Disk), m.explainRemoval())
 	}
 	return later, nil
 }

@@ -16,7 +16,7 @@ import (
 // until then: if the other voters never become a majority, a recovery may find the newest ones here.
 
 // recoverAll is the way out if the other voters can never admit an old copy.
-const recoverAll = "stop all peers, and run conch voters recover with the directories of all voters. See docs/repair/disks.md"
+const recoverAll = "stop all peers, and run conch voters recover with the directories of all voters (see docs/repair/disks.md)"
 
 // stay is round for a member that keeps its address.
 func (m *mover) stay(ctx context.Context, own algo.Member) error {
@@ -52,20 +52,37 @@ func (m *mover) explainWait(obstacle string) string {
 	return "the state directory is an old copy, so the peer has to join its cluster again: " + obstacle
 }
 
-// awaitVoters returns the obstacle of an old copy that no member can admit. The cluster may be healthy even
-// so, if it was recovered, or if its members have got other keys or addresses since the copy was made.
-func (m *mover) awaitVoters(own algo.Member) error {
-	const cutOff = "If conch status shows a majority on another machine and this peer keeps waiting, stop this peer, " + startAgain
-
+// awaitVoters returns the obstacle of an old copy that no member can admit. The replies are the members'.
+func (m *mover) awaitVoters(own algo.Member, replies []reply) error {
 	voters := m.known.Voters()
 	others := slices.DeleteFunc(slices.Clone(voters), func(name algo.PeerName) bool { return name == own.Name })
 	needed := len(voters)/2 + 1
+
+	text := fmt.Sprintf("that needs %d of the voters besides %s, which are %s. Start those that are down, and check the network. "+
+		"If most voters were reverted to snapshots or are lost for good, keep this directory, %s", needed, own.Name, algo.JoinNames(others), recoverAll)
 	if len(others) < needed {
-		return obstacle(fmt.Sprintf("there are too few voters besides %s to admit it. %s. If no machine has a majority, %s", own.Name, cutOff, recoverAll))
+		text = fmt.Sprintf("there are too few voters besides %s to admit it. Keep this directory, %s", own.Name, recoverAll)
 	}
-	return obstacle(fmt.Sprintf("that needs %d of the voters besides %s, which are %s. Start those that are down, and check the network. %s. "+
-		"If no machine has a majority, because too many voters are lost for good or are old copies too, %s",
-		needed, own.Name, algo.JoinNames(others), cutOff, recoverAll))
+
+	// If no member answers, the cluster may be healthy with keys or addresses that the copy does not know.
+	// Otherwise it has no majority, without which nobody can make an invitation.
+	if !slices.ContainsFunc(replies, func(r reply) bool { return r.Version > 0 }) {
+		text += ". But if only this machine was reverted, and conch status shows a majority on another machine, stop this peer, " + startAgain
+	}
+	return obstacle(text)
+}
+
+// errRecovered is the obstacle of an old copy whose cluster was recovered at another machine.
+const errRecovered = obstacle("conch voters recover has made a new cluster without this peer. " +
+	"Once conch status shows a majority on another machine, stop this peer, " + startAgain)
+
+// explainRemoval returns the error of a mover that has learned that its key has ended.
+func (m *mover) explainRemoval() error {
+	err := errRemoved(m.keys.Name)
+	if !m.oldCopy {
+		return err
+	}
+	return fmt.Errorf("%w. If most voters were reverted to snapshots, do not ask for an invitation: keep this directory, %s", err, recoverAll)
 }
 
 // awaitRecords returns the obstacle of an old copy whose admission waits until the voters have copied their

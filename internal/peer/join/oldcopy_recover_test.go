@@ -85,7 +85,7 @@ func TestOldCopiesOfTwoVotersAtOnce(t *testing.T) {
 		}
 		must(w.try(conch.Config{Name: "a", Dir: dirs["a"]}))
 		// The new cluster does not replace the records of b, and a second recovery is no way out.
-		w.wantWait(conch.Config{Name: "b", Dir: b}, "a majority on another machine", "join again with an invitation")
+		w.wantWait(conch.Config{Name: "b", Dir: b}, "has made a new cluster", "a majority on another machine", "join again with an invitation")
 		w.start(w.invite("a", conch.Invite{Reusable: true}), "b", "c")
 		w.wantWhole()
 		w.wantNote("c", "after")

@@ -158,3 +158,11 @@ func TestSpareWithoutLinksSaysThatItConnects(t *testing.T) {
 		t.Errorf("the warnings are:\n%s", got)
 	}
 }
+
+// An old copy that has just joined again is such a spare. The voters may be old copies too, and cannot invite it.
+func TestSpareWithoutLinksNamesTheRecovery(t *testing.T) {
+	s := surveyOf("pinned a? b- c-")
+	if got := strings.Join(s.Health().Warnings, "\n"); !strings.Contains(got, "conch voters recover") {
+		t.Errorf("the warnings are:\n%s", got)
+	}
+}

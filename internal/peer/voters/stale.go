@@ -112,7 +112,8 @@ func (s *Survey) adviseAlone() string {
 
 	const rejoin = "get an invitation from a present member, stop this peer, and run conch join here"
 	if !s.votes() { // Every new member is in this state for a moment.
-		return fmt.Sprintf("%s is trying to connect to %s. If that keeps failing because the cluster has other voters by now, %s",
+		return fmt.Sprintf("%s is trying to connect to %s. If that keeps failing because the cluster has other voters by now, %s. "+
+			"If most voters were reverted to snapshots or are lost for good, see conch voters recover --help",
 			s.Self, algo.JoinNames(s.Voters()), rejoin)
 	}
 

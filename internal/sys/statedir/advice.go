@@ -33,7 +33,8 @@ func (d Dir) Advice() string {
 	case Removed:
 		if d.LockedOut {
 			return fmt.Sprintf("%[1]s was removed from its cluster, or another machine, such as a copy of this one, has taken its place. So its peer does not run. "+
-				"If a member still lists %[1]s, stop that other machine, and run conch remove %[1]s at the member. To join again, %[2]s", d.Name, join)
+				"If a member still lists %[1]s, stop that other machine, and run conch remove %[1]s at the member. To join again, %[2]s. "+
+				"If no member has a majority, keep this directory, and see conch voters recover --help", d.Name, join)
 		}
 		return fmt.Sprintf("%s has left its cluster or was removed from it, so its peer does not run. To join again, %s. To start a new cluster, run %s",
 			cmp.Or(d.Name, "this machine"), join, d.Command("init"))
