@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import sys
 import threading
 import time
 
@@ -91,16 +92,47 @@ leads.wait()
 
 
 @each_way
-def test_a_cancelled_leader_sees_its_stop(cluster, name, way):
+def test_a_stop_spares_the_cleanup_of_a_child(cluster, other, name, way):
     seen = []
 
+    async def child(hold):
+        try:
+            await check_often(hold)
+        finally:
+            seen.append(await asyncio.to_thread(is_taken, other, name))
+
     async def work(hold, leads):
+        job = asyncio.create_task(child(hold))
         leads.set()
-        with contextlib.suppress(asyncio.CancelledError):
-            await asyncio.Event().wait()
-        seen.extend([hold.left(), await hold.wait(0)])
+        try:
+            await asyncio.sleep(2 * SOON)
+        finally:
+            job.cancel()
+            await asyncio.wait([job])
 
     lead_and_stop(cluster, name, work, way)
+    assert seen == [True]
+
+
+@each_way
+@pytest.mark.parametrize("pause", [0, 2 * SOON], ids=["busy", "asleep"])
+@pytest.mark.parametrize("place", ["itself", "child"])
+def test_a_cancelled_leader_sees_its_stop(cluster, name, way, pause, place):
+    if (place, pause) == ("child", 0) and sys.version_info < (3, 11):
+        pytest.skip("a task cannot tell whether it is being cancelled")
+    seen = []
+
+    async def steps(hold, leads):
+        leads.set()
+        with contextlib.suppress(asyncio.CancelledError):
+            while True:
+                await asyncio.sleep(pause)
+        seen.extend([hold.left(), await hold.wait(0)])
+
+    async def parent(hold, leads):
+        await asyncio.create_task(steps(hold, leads))
+
+    lead_and_stop(cluster, name, steps if place == "itself" else parent, way)
     assert seen == [0, True]
 
 
@@ -136,8 +168,9 @@ def test_a_thread_can_stop_a_leader_that_never_awaits(cluster, other, name, back
     assert seen == [True]
 
 
+@pytest.mark.parametrize("in_thread", [False, True])
 def test_a_leader_that_is_stopped_just_after_its_election_does_not_begin(
-    cluster, other, name, background
+    cluster, other, name, background, in_thread
 ):
     holds = []
 
@@ -150,9 +183,10 @@ def test_a_leader_that_is_stopped_just_after_its_election_does_not_begin(
                 candidate = client.lead_in_background(name, work)
                 await asyncio.to_thread(cluster.await_waiters, name, 1)
 
-            # The event loop is blocked until the stop has taken effect.
+            # The event loop is blocked from before the election until the stop.
             until(lambda: any(c.lock == name and c._tenure for c in candidacies()))
-            background(asyncio.run, candidate.stop(0)).result(LONG)
+            if in_thread:
+                background(asyncio.run, candidate.stop(0)).result(LONG)
             assert await candidate.stop(SOON)
 
     asyncio.run(main())
@@ -166,10 +200,10 @@ def test_a_loss_cancels_the_cleanup(cluster, name):
     async def work(hold, leads):
         leads.set()
         with contextlib.suppress(asyncio.CancelledError):
-            await asyncio.Event().wait()
+            await asyncio.sleep(2 * SOON)
         cluster.run("unlock", "--force", name, "--reason", "test")
         try:
-            await asyncio.Event().wait()
+            await asyncio.sleep(2 * SOON)
         except asyncio.CancelledError:
             seen.append(hold._is_lost())
             raise
@@ -184,7 +218,7 @@ def test_a_stop_spares_the_cleanup_after_a_loss(cluster, name):
     async def work(hold, leads):
         cluster.run("unlock", "--force", name, "--reason", "test")
         try:
-            await asyncio.Event().wait()
+            await asyncio.sleep(2 * SOON)
         finally:
             leads.set()
             await asyncio.to_thread(until, lambda: hold._tenure.dismissed)

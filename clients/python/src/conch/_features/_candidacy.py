@@ -63,6 +63,7 @@ class Candidacy:
         self.in_background = place is not Place.CALLER
         self.thread: threading.Thread | None = None  # It was started for this candidacy.
         self._stopped = False
+        self._will_stop = False  # A stop or a close is on its way to the package's thread.
         self._runner: object = None  # This thread or task calls the function.
         self.begin(client)
 
@@ -80,7 +81,7 @@ class Candidacy:
 
     def is_over(self) -> bool:
         """Report whether the candidate will not lead again."""
-        return self._stopped or self.client.closing or self.is_inherited()
+        return self._stopped or self._will_stop or self.client.closing or self.is_inherited()
 
     def is_active(self) -> bool:
         """Report whether the candidate waits for the lead, or its function runs."""
@@ -114,7 +115,7 @@ class Candidacy:
 
     def _check_open(self) -> None:
         self.client.check_open()
-        if self._stopped:
+        if self._stopped or self._will_stop:
             raise Closed(f"lock {self.lock!r}: {_STOPPED}")
 
     async def _watch_loss(self, tenure: Tenure) -> None:
@@ -146,6 +147,7 @@ class Candidacy:
         Call this just before a stop or a close. Otherwise the cancellation would take a detour
         through the package's thread, and the function would begin further steps meanwhile.
         """
+        self._will_stop = True
         if canceller := self.canceller:
             canceller(cause)
 
