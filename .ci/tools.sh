@@ -105,6 +105,31 @@ need_gunicorn() {
 	PATH=$tmp/bin:$PATH
 }
 
+# need_servers sets $python to an interpreter that has pytest and the servers of the manual's recipes.
+# Those of Debian 12 are too old for the recipes. With Python 3.13, an early import of APScheduler does
+# not hang under gevent, so the test could not show that the recipe avoids this.
+need_servers() {
+	local dir=$tools/python-servers-3.12
+	local packages=(apscheduler=3.11 django=6.0 fastapi=0.135 gevent=25.9 gunicorn=25.3 uvicorn=0.48)
+	need busybox busybox-static
+	need dash
+	need pgrep procps
+	need unshare util-linux
+
+	python=$dir/bin/python
+	"$python" -c 'import apscheduler, django, fastapi, gevent, gunicorn, pytest, uvicorn' 2>/dev/null && return
+	echo "installing the servers in $dir"
+	rm -rf "$dir"
+	if has micromamba; then
+		alone micromamba create -qy -p "$dir" -c conda-forge python=3.12 pytest "${packages[@]}"
+		return
+	fi
+	has python3.12 || { echo "cannot install the servers; put python3.12 or micromamba into PATH"; return 1; }
+	python3.12 -c 'import ensurepip' 2>/dev/null || apt_install python3.12-venv
+	python3.12 -m venv "$dir"
+	printf '%s.*\n' "${packages[@]/=/==}" | xargs "$dir/bin/pip" install -q pytest
+}
+
 # need_test_tools provides the programs without which tests of the main module skip themselves.
 need_test_tools() {
 	need curl

@@ -19,6 +19,7 @@ from conch._wire import _link, _mux
 
 BINARY = os.environ.get("CONCH_BINARY")
 DEEP = os.environ.get("CONCH_TESTS") == "deep"
+SLOW = DEEP or os.environ.get("CONCH_TESTS") == "all"
 for variable in [name for name in os.environ if name.startswith("CONCH_")]:
     del os.environ[variable]
 

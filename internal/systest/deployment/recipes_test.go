@@ -36,7 +36,7 @@ func manualRecipes(t *testing.T) recipes {
 	found.replace(t, "go request", "WithWait(time.Second)", "WithWait(15*time.Second)")
 	found.replace(t, "python request", "wait=1)", "wait=15)")
 	// The leader's job runs all the time, so that a second leader shows in the log.
-	found.replace(t, "python scheduler", "seconds=60", "seconds=0.06")
+	found.replace(t, "python scheduler", `"cron", minute="*"`, `"interval", seconds=0.06`)
 	return found
 }
 

@@ -1,0 +1,4 @@
+#!/usr/bin/env python
+from shop.migrating import main
+
+main()

@@ -1,0 +1,1 @@
+"""A shop whose work needs a lock. files.py adds the recipes to it."""

@@ -1,0 +1,39 @@
+"""Makes the files of a service from the manual's recipes and the directory app."""
+
+import re
+import shutil
+from pathlib import Path
+
+from peers import ROOT
+
+PERIOD = 4  # These seconds stand for the minute of the leader's job.
+
+_MARKED = re.compile(r"^<!-- recipe ([a-z ]+) -->\n```\w*\n(.*?)^```$", re.M | re.S)
+
+
+def write(directory, replacements):
+    """Write the files. The replacements have other texts for some recipes, by their names."""
+    pages = "".join(page.read_text("utf-8") for page in (ROOT / "docs").glob("*.md"))
+    recipes = dict(_MARKED.findall(pages))
+    assert replacements.keys() <= recipes.keys()
+    recipe = {**recipes, **replacements}.__getitem__
+
+    shutil.copytree(Path(__file__).with_name("app"), directory)
+    leader = _with_short_period(recipe("fastapi leader"))
+    imports = "from fastapi import HTTPException\nfrom shop.billing import charge\n"
+    view = "import conch\nfrom shop.billing import charge\nfrom shop.leader import peers\n"
+    for name, text in {
+        "shop/leader.py": _with_short_period(recipe("python scheduler")),
+        "gunicorn.conf.py": recipe("python gunicorn"),
+        "shop/views.py": view + recipe("python request"),
+        "main.py": leader + recipe("fastapi request"),
+        "main_async.py": leader + imports + recipe("fastapi async request"),
+        "entrypoint.sh": recipe("entrypoint migration"),
+    }.items():
+        (directory / name).write_text(text)
+
+
+def _with_short_period(text):
+    shorter = re.sub(r"\b60\b", str(PERIOD), text).replace('minute="*"', f'second="*/{PERIOD}"')
+    assert shorter != text, "the recipe has no period of a minute"
+    return shorter

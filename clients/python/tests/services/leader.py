@@ -1,0 +1,71 @@
+"""The events that the recipes for a leader meet. Two replicas run before and after each."""
+
+import contextlib
+import signal
+import time
+
+from services.files import PERIOD
+
+_REACTION = 1.5  # A job goes on for so many seconds after an event, unless something cuts it off.
+
+
+@contextlib.contextmanager
+def _during_a_job(stage):
+    """Yield the replica that leads. Its job lasts until a while after the block."""
+    stage.start_pair()
+    with stage.switch("slow"):
+        run = stage.await_entry("begins", stage.now())
+        yield next(replica for replica in stage.running() if replica.name == run.who)
+        stage.watch(_REACTION)
+    stage.until(lambda: run.work not in stage.judge.working, "the job has ended")
+
+
+def term_during_a_job(stage):
+    with _during_a_job(stage) as leader:
+        stage.terminate(leader)
+    stage.await_exit(leader)
+
+
+def hup_during_a_job(stage):
+    with _during_a_job(stage) as leader:
+        leader.signal(signal.SIGHUP)
+
+
+def a_failing_job(stage):
+    with stage.switch("fail"):
+        stage.await_entry("ends", stage.now())
+
+
+def two_forced_unlocks(stage):
+    """With one worker in each replica, a worker that has lost its lead must lead again."""
+    for _ in range(2):
+        with _during_a_job(stage):
+            result = stage.cluster.run("unlock", "--force", stage.lock, "--reason", "test")
+            assert result.returncode == 0, result.stderr
+
+
+def recycling(stage):
+    """Have --max-requests replace every worker between two runs, so that none leads for long."""
+    stage.start_pair()
+    stage.await_entry("begins", stage.now())
+    for _ in range(4):
+        stage.watch(PERIOD - (time.time() - 0.3) % PERIOD)
+        for replica in stage.running():
+            _recycle(stage, replica)
+
+
+def _recycle(stage, replica):
+    began = time.clock_gettime(time.CLOCK_BOOTTIME)
+
+    def is_new():
+        status, started = replica.request("GET", "/started")
+        return status == 200 and float(started) > began
+
+    stage.until(is_new, "a new worker answers")
+
+
+def the_last_stop(stage):
+    """Stop both replicas. No candidate is left that could hide a lock which stays taken."""
+    with _during_a_job(stage):
+        for replica in stage.running():
+            stage.terminate(replica)
