@@ -72,7 +72,7 @@ func TestUntestedRecipesAreFound(t *testing.T) {
 	file := func(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text)} }
 	untested, err := untestedRecipes(fstest.MapFS{
 		"docs/go.md":            file("<!-- recipe a -->\n<!-- recipe b -->\n<!-- recipe c -->"),
-		"docs/repair/python.md": file("<!-- recipe d -->\n<!-- recipe d e -->\n<!-- recipe f -->"),
+		"docs/repair/disks.md":  file("<!-- recipe d -->\n<!-- recipe d e -->\n<!-- recipe f -->"),
 		"a_test.go":             file(`recipe(t, "a"); find("<!-- recipe b -->")`),
 		"testdata/main.go.tmpl": file(`{{recipe "c"}}`),
 		"python/tests/files.py": file(`recipe("d e")`),
