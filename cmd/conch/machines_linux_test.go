@@ -175,6 +175,21 @@ func TestFoundingFile(t *testing.T) {
 	}
 }
 
+// A pipeline ends its cluster, and starts over with the same file.
+func TestFoundingFileServesOnce(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	m := newNetwork(t, 1).web(1)
+	const join = "conch join --invitation-file invitation --no-start"
+	m.invite("--new-cluster 10.0.0.1")
+	m.run(exit.OK, join)
+	m.says(exit.OK, "conch leave --yes", "has ended", "conch invite --new-cluster")
+	m.says(exit.False, join, "10.0.0.1:7400 was one", "conch invite --new-cluster")
+
+	m.invite("--new-cluster 10.0.0.1")
+	m.run(exit.OK, join)
+}
+
 // Trial peers on one machine pick free ports, and keep them. The first one needs to be told which
 // of the machine's addresses to use.
 func TestPeersOnOneMachine(t *testing.T) {

@@ -47,18 +47,20 @@ type backing struct {
 	First algo.Key `json:"first,omitzero"`
 	// Former means that its directory has belonged to the file's cluster, so that it backs nobody.
 	Former bool `json:"former,omitempty"`
+	// Moving means that it is a member after all, which is just getting a new key.
+	Moving bool `json:"moving,omitempty"`
 }
 
 // sightings records where the first address has led the calls of this machine. A time is zero if there
 // has been no such call.
 type sightings struct {
-	firstSelf, lastSelf time.Time // calls that have reached this machine
-	lastOther           time.Time // a call that has reached another machine with the same file
+	lastSelf  time.Time // a call that has reached this machine
+	lastOther time.Time // a call that has reached another machine with the same file
 }
 
 func (s *sightings) add(isSelf bool, now time.Time) {
 	if isSelf {
-		s.firstSelf, s.lastSelf = cmp.Or(s.firstSelf, now), now
+		s.lastSelf = now
 	} else {
 		s.lastOther = now
 	}
@@ -68,9 +70,6 @@ func (s *sightings) add(isSelf bool, now time.Time) {
 func (s *sightings) shared(now time.Time) bool {
 	return now.Sub(s.lastSelf) < doubtTime && now.Sub(s.lastOther) < doubtTime
 }
-
-// watched reports whether the address has led to this machine for long enough to reveal a load balancer.
-func (s *sightings) watched() bool { return s.lastSelf.Sub(s.firstSelf) >= quietTime }
 
 // noteFirst records the result of a call to the first address, and backs the machine that has answered.
 func (j *joiner) noteFirst(g greeting) {
@@ -83,13 +82,17 @@ func (j *joiner) noteFirst(g greeting) {
 // foundFromFile founds the cluster, or says why this machine may not. All hosts have just said that they
 // are empty. Most obstacles are no refusals, because an address may be corrected, or a member come back.
 func (j *joiner) foundFromFile(ctx context.Context, hosts []greeting) error {
-	isFirst := hosts[0].key == j.keys.Key.fingerprint()
-	if isFirst && j.former.State == Joined {
-		return errors.New(lostState)
+	if err := checkEmpty(hosts); err != nil {
+		return err
 	}
 	if err := checkUnspent(hosts); err != nil {
 		backoff.Sleep(ctx, noticeTime)
 		return err
+	}
+
+	isFirst := hosts[0].key == j.keys.Key.fingerprint()
+	if isFirst && j.former.State == Joined {
+		return errors.New(lostState)
 	}
 	if j.outdated() != "" && j.former.State != Joined {
 		return errors.New("all hosts are empty, but " + j.outdated())
@@ -154,6 +157,9 @@ func checkEmpty(hosts []greeting) error {
 		if !g.Empty {
 			return fmt.Errorf("%s has just become a member", g.addr)
 		}
+		if g.Backing != nil && g.Backing.Moving {
+			return fmt.Errorf("%s is a member that is joining its cluster again", g.addr)
+		}
 	}
 	return nil
 }
@@ -206,12 +212,13 @@ func checkBacking(founder algo.Key, hosts []greeting) error {
 	return nil
 }
 
-// watchFirst calls the first address until that has led to this machine for quietTime. It fails if
-// another machine answers there.
+// watchFirst calls the first address for quietTime, and fails unless each call reaches this machine.
+//
+// The pauses are random. With equal ones, a balancer that takes its machines in turn could send each
+// machine its own calls. That is also why the calls of earlier rounds do not count.
 func (j *joiner) watchFirst(ctx context.Context) error {
-	for !j.sightings.watched() {
-		// With equal pauses, a balancer that takes its machines in turn could send each one its own calls.
-		pause := min(rand.N(probePause), time.Until(j.sightings.firstSelf.Add(quietTime)))
+	for end := time.Now().Add(quietTime); time.Now().Before(end); {
+		pause := min(rand.N(probePause), time.Until(end))
 		if !backoff.Sleep(ctx, pause) {
 			return context.Cause(ctx)
 		}
@@ -228,7 +235,7 @@ func (j *joiner) watchFirst(ctx context.Context) error {
 // checkOtherIPs fails if the name at which this machine has reached itself also stands for another machine.
 // A call to the name does not show that, because it ends at the first IP address that answers.
 func (j *joiner) checkOtherIPs(ctx context.Context, first greeting) error {
-	name := hostOf(first.addr)
+	name, port, _ := net.SplitHostPort(first.addr)
 	if isIP(name) || j.Lookup == nil {
 		return nil
 	}
@@ -241,6 +248,9 @@ func (j *joiner) checkOtherIPs(ctx context.Context, first greeting) error {
 
 	onlyHost := len(j.invitation.Addrs) == 1
 	for i, g := range greetEach(ips, func(ip string) greeting { return j.greetAt(ctx, first.addr, ip) }) {
+		if g.err == nil && !g.Empty {
+			return fmt.Errorf("%s also leads to a member of the file's cluster: to join that, add --via %s", first.addr, net.JoinHostPort(ips[i], port))
+		}
 		if g.err == nil && g.key != first.key {
 			return fmt.Errorf("%s also leads to another machine, at %s, so both could found a cluster: take that address out of the name, or %s",
 				first.addr, ips[i], ownAddresses)

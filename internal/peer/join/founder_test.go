@@ -139,6 +139,28 @@ func TestLoadBalancerFoundsNothing(t *testing.T) {
 	})
 }
 
+// For more than the time of the doubt, the balancer happens to send a only its own calls.
+func TestFounderWatchesAgainAfterItsDoubt(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.Alias("balancer.example:7400", "a")
+		for _, at := range []time.Duration{time.Second, 35 * time.Second} {
+			time.AfterFunc(at, func() { w.Alias("balancer.example:7400", "b") })
+			time.AfterFunc(at+time.Second, func() { w.Alias("balancer.example:7400", "a") })
+		}
+		wantObstacle(t, "has led both", w.boot(foundingFile("balancer.example"), inMemory("a", "b")...)[0])
+	})
+}
+
+func TestNameThatAlsoLeadsToAMember(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		file := foundingFile("locks.example")
+		w.SetName("a", "locks.example", "a")
+		w.start(file, "a")
+		w.SetName("b", "locks.example", "b", "a")
+		wantObstacle(t, "add --via a.invalid:7400", w.boot(file, inMemory("b")...)...)
+	})
+}
+
 func TestNameOfSeveralMachinesFoundsNothing(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.SetName("a", "locks.example", "a", "b")
@@ -249,6 +271,24 @@ func TestFormerMemberRemembers(t *testing.T) {
 			w.abandon(a)
 			w.mustBoot(foundingFile("a.invalid"), a)
 			w.abandon(a)
+		},
+		"after a local cluster": func(w *world, a machine) {
+			w.abandon(a)
+			must(0, join.Reuse(must(statedir.Inspect(a.dir)), func() error {
+				_, err := w.Init(w.t.Context(), conch.Config{Name: a.name, Dir: a.dir, Local: true})
+				return err
+			}))
+			w.abandon(a)
+		},
+		"after a killed join with damaged keys": func(w *world, a machine) {
+			w.stop("a")
+			must(0, os.Remove(filepath.Join(a.dir, join.File)))
+			must(0, os.WriteFile(filepath.Join(a.dir, join.File+".removed"), []byte("{"), 0o600))
+			must(0, os.Rename(filepath.Join(a.dir, state.File), filepath.Join(a.dir, statedir.DamagedStateFile)))
+		},
+		"without its state file": func(w *world, a machine) {
+			w.stop("a")
+			must(0, os.Remove(filepath.Join(a.dir, state.File)))
 		},
 		"after a new CA and a new invitation": func(w *world, a machine) {
 			must(w.peers["a"].RevokeAll(w.t.Context(), by()))

@@ -29,6 +29,7 @@ func (e *entrant) foundLocal() error {
 	e.keys = keys{
 		Info: Info{Name: e.keys.Name, Addr: localAddr, Listen: localListen, ClientAddr: clientAddr(e.ClientAddr, localAddr), Local: true},
 		Key:  privateKey{certs.NewKey()},
+		Past: e.keys.Past,
 	}
 	return e.found(privateKey{certs.NewKey()}, nil, 0)
 }

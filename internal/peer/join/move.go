@@ -300,7 +300,7 @@ func (m *mover) apply(ctx context.Context, asker *Member, own, at algo.Member) e
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}
-	port, err := m.openVacancy(cmp.Or(m.fixedListen(), listenFor(m.addr)), next, backing{}, m.Logger)
+	port, err := m.openVacancy(cmp.Or(m.fixedListen(), listenFor(m.addr)), next, backing{Moving: true}, m.Logger)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/sys/statedir"
 )
 
 // This file has what a directory remembers of the clusters that it has belonged to. Such a cluster may
@@ -22,22 +24,26 @@ func (k *keys) past() []string {
 		return k.Past
 	}
 
-	ids := slices.Clone(k.Past)
-	add := func(id string) {
-		if id != "" && !slices.Contains(ids, id) {
-			ids = append(ids, id)
+	var cas []algo.Key
+	for _, ca := range k.Authorities {
+		cas = append(cas, ca.fingerprint())
+	}
+
+	// A member that has left with an earlier release has only k.CA and k.Invitation.
+	return addPast(k.Past, append(cas, k.CA), k.Invitation)
+}
+
+// addPast returns a copy of keys.Past with the IDs of further CAs, and that of an invitation. It skips zero values.
+func addPast(past []string, cas []algo.Key, invitationID string) []string {
+	ids := slices.Clone(past)
+	for _, ca := range cas {
+		if ca != (algo.Key{}) && !slices.Contains(ids, ca.ID()) {
+			ids = append(ids, ca.ID())
 		}
 	}
-	for _, ca := range k.Authorities {
-		add(ca.fingerprint().ID())
+	if invitationID != "" && !slices.Contains(ids, invitationID) {
+		ids = append(ids, invitationID)
 	}
-
-	// A member that has left with an earlier release has only these two.
-	if k.CA != (algo.Key{}) {
-		add(k.CA.ID())
-	}
-	add(k.Invitation)
-
 	return ids[max(0, len(ids)-maxPast):]
 }
 
@@ -47,15 +53,18 @@ func (k *keys) belongedTo(i *invite.Invitation) bool {
 }
 
 // inheritPast returns keys.Past for the next member in a directory that has the given keys. Without
-// keys, those count that Reuse has set aside. They are still there after a join was killed.
+// keys, the files count that Reuse has set aside. They are still there after a join was killed.
 func inheritPast(disk Disk, present keys) []string {
 	dir, onDisk := disk.(Directory)
 	if present.State != Empty || !onDisk {
 		return present.past()
 	}
 
+	// A file that is missing or damaged names no cluster. If the keys are damaged, the state file still does.
 	var old keys
 	data, _ := os.ReadFile(filepath.Join(string(dir), File+aside))
-	_ = json.Unmarshal(data, &old) // Keys that are missing or damaged name no cluster.
-	return old.past()
+	_ = json.Unmarshal(data, &old)
+	contents, _ := state.InspectFile(filepath.Join(string(dir), statedir.DamagedStateFile))
+
+	return addPast(old.past(), []algo.Key{contents.Record.Configuration.CA}, "")
 }

@@ -34,7 +34,12 @@ func openFile(dir string) (*file, error) {
 	if err := acl.MakeDir(dir); err != nil {
 		return nil, fmt.Errorf("directory for the peer's state: %w", err)
 	}
-	f := &file{path: filepath.Join(dir, File)}
+	return openPath(filepath.Join(dir, File))
+}
+
+// openPath is openFile for a database with any name, in a directory that exists.
+func openPath(path string) (*file, error) {
+	f := &file{path: path}
 	f.workDir, _ = syscall.Getwd() // Unlike os.Getwd, it resolves links, so that ".." can be joined to it.
 	info, err := os.Stat(f.path)
 	exists := err == nil && info.Mode().IsRegular()

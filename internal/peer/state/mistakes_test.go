@@ -24,7 +24,7 @@ func TestMistakes(t *testing.T) {
 		{"an old copy opens", "OldCopyDoesNotOpen", "State.begin", "s.isOldCopy(b)", "false"},
 		{"the mark of an old copy outlasts a start", "OldCopyThatAnEarlierReleaseHasStarted", "State.isOldCopy", "marked != latest", "marked > latest"},
 		{"a recovery leaves the mark of an old copy", "OldCopyIsRecovered", "Recover", "b.Delete(keyOldCopy), ", ""},
-		{"an empty file is a new one", "EmptyFileIsRefused", "openFile", `return nil, f.damaged("it is empty")`, "_, _ = f, os.Remove(f.path)"},
+		{"an empty file is a new one", "EmptyFileIsRefused", "openPath", `return nil, f.damaged("it is empty")`, "_, _ = f, os.Remove(f.path)"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m")
 	}

@@ -77,8 +77,11 @@ type Contents struct {
 }
 
 // Inspect reads a directory without changing it. It fails if a peer is using it.
-func Inspect(dir string) (c Contents, err error) {
-	err = view(dir, func(tx *bbolt.Tx) (err error) {
+func Inspect(dir string) (c Contents, err error) { return InspectFile(filepath.Join(dir, File)) }
+
+// InspectFile is Inspect for a state file that was set aside under another name.
+func InspectFile(path string) (c Contents, err error) {
+	err = viewFile(path, func(tx *bbolt.Tx) (err error) {
 		c, err = contents(tx)
 		return err
 	})
@@ -87,7 +90,11 @@ func Inspect(dir string) (c Contents, err error) {
 
 // view opens a directory that has a database for one transaction that only reads.
 func view(dir string, read func(*bbolt.Tx) error) error {
-	f, err := openExisting(dir)
+	return viewFile(filepath.Join(dir, File), read)
+}
+
+func viewFile(path string, read func(*bbolt.Tx) error) error {
+	f, err := openExisting(path)
 	if err != nil {
 		return err
 	}
@@ -121,11 +128,11 @@ func contents(tx *bbolt.Tx) (Contents, error) {
 }
 
 // openExisting is openFile for a directory that has a database.
-func openExisting(dir string) (*file, error) {
-	if _, err := os.Stat(filepath.Join(dir, File)); err != nil {
+func openExisting(path string) (*file, error) {
+	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
-	return openFile(dir)
+	return openPath(path)
 }
 
 // change opens a directory for one transaction.
