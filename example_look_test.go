@@ -25,8 +25,8 @@ func ExamplePeer_Look() {
 		log.Fatal(err)
 	}
 	lock := seen.Lock("nightly-report")
-	fmt.Printf("held at peer %s by %s, %d wait\n", lock.Holder.Peer, lock.Holder.Label, len(lock.Waiters))
-	// Output: held at peer a by the nightly job, 0 wait
+	fmt.Printf("held by %s through peer %s, %d wait\n", lock.Holder.Label, lock.Holder.Peer, len(lock.Waiters))
+	// Output: held by the nightly job through peer a, 0 wait
 }
 
 func ExampleWithProgress() {

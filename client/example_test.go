@@ -58,7 +58,7 @@ func ExampleNew() {
 		log.Fatal(err)
 	}
 	if holder := seen.Lock("nightly-report").Holder; holder != nil {
-		fmt.Printf("held at peer %s by %s\n", holder.Peer, holder.Label)
+		fmt.Printf("held by %s on %s\n", holder.Label, holder.Host)
 		peer.AskHolder(ctx, "nightly-report", conch.Request{By: "the operator", Reason: "the disk is needed"})
 	}
 }

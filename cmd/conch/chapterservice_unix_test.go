@@ -17,6 +17,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/system"
 )
@@ -28,6 +29,8 @@ var (
 	// something has lasted or will, and with it the width of columns.
 	varying = regexp.MustCompile(`"session": ?"[A-Z2-7-]{26,}\.[^"]+"|"token": ?"[0-9]+"|"length": ?"[0-9.]+s"|"(?:at|since|deadline|time)": ?"[^"]+"|\b[0-9]{16}\b|\b(?:on )?(?:[A-Z][a-z]{2} [0-9, ]+)?(?:at )?[0-9]{2}:[0-9]{2}(?: [A-Z]{3,5}| [+-][0-9]+)?\b|\b[0-9-]{10} [0-9:]{8} \S+|\b[0-9-]{10}T[0-9:]{8}Z|\b(?:[0-9]+m)?[0-9.]+m?s\b`)
 	columns = regexp.MustCompile(`  +`)
+	// thisMachine finds the machine of a holder, which the manual calls web1.
+	thisMachine = regexp.MustCompile(` on ` + regexp.QuoteMeta(label.Host()) + `([, \n])`)
 )
 
 func masked(text string) string {
@@ -41,7 +44,7 @@ func runConsole(shell func(string) string, text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		if command, ok := strings.CutPrefix(line, "$ "); ok {
-			out.WriteString(line + steady(shell(command)))
+			out.WriteString(line + thisMachine.ReplaceAllString(steady(shell(command)), " on web1$1"))
 		}
 	}
 	return out.String()

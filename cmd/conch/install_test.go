@@ -16,6 +16,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/text/release"
 )
 
 const modulePath = "github.com/conchlock/conch"
@@ -55,7 +56,7 @@ func TestInstall(t *testing.T) {
 		conch += ".exe"
 	}
 	for _, version := range []string{run(dir, conch, "version"), run(dir, conch, "--version"), run(dir, "go", "run", modulePath+"/cmd/conch@latest", "version")} {
-		if !strings.Contains(version, "conch v"+release+", go") || !strings.Contains(version, ", commit "+installVersion) {
+		if !strings.Contains(version, "conch v"+release.Number+", go") || !strings.Contains(version, ", commit "+installVersion) {
 			t.Errorf("the version is %q", version)
 		}
 	}

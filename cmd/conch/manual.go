@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/text/release"
 )
 
 // manualCommand returns conch manual. It is hidden, because only packagers need it.
@@ -25,7 +26,7 @@ func manualCommand() *cobra.Command {
 				return err
 			}
 			walk(cmd.Root(), toMarkdown)
-			if err := writePages(cmd.Root(), doc.GenManHeader{Source: "Conch v" + release, Manual: "Conch Manual"}, args[0]); err != nil {
+			if err := writePages(cmd.Root(), doc.GenManHeader{Source: "Conch v" + release.Number, Manual: "Conch Manual"}, args[0]); err != nil {
 				return err
 			}
 			return exit.Result(cmd, map[string]any{"dir": args[0]}, "")

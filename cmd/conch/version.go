@@ -11,11 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/text/release"
 )
-
-// release is the number of the release that this source is, or will become. It is in the source
-// because a clone may lack the tags. packaging/release checks it against the wheel and the tags.
-const release = "0.14.0"
 
 func versionCommand() *cobra.Command {
 	var asJSON bool
@@ -25,7 +22,7 @@ func versionCommand() *cobra.Command {
 		Args:  exit.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if asJSON {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]string{"version": "v" + release, "go": runtime.Version(), "commit": commit()})
+				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]string{"version": "v" + release.Number, "go": runtime.Version(), "commit": commit()})
 			}
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "conch %s\n", version())
 			return err
@@ -37,7 +34,7 @@ func versionCommand() *cobra.Command {
 
 // version names the release, the version of Go and the commit.
 func version() string {
-	return fmt.Sprintf("v%s, %s, commit %s", release, runtime.Version(), commit())
+	return fmt.Sprintf("v%s, %s, commit %s", release.Number, runtime.Version(), commit())
 }
 
 func commit() string {

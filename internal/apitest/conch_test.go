@@ -130,7 +130,7 @@ func TestLockGivesUp(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
-		if _, err := peers[1].Mutex("x").Lock(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), `lock "x"`) || !strings.Contains(err.Error(), "waits for a") {
+		if _, err := peers[1].Mutex("x").Lock(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), `lock "x"`) || !strings.Contains(err.Error(), "waits for peer a") {
 			t.Errorf("Lock: %v", err)
 		}
 		if _, err := peers[1].Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrNotAcquired) {

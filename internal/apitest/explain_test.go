@@ -47,7 +47,7 @@ func TestWaitIsExplained(t *testing.T) {
 					return seen.Load().Explain(time.Now())
 				}
 				who := fmt.Sprintf(`[^;]*@%s \(process %d, [^;]*\)`, regexp.QuoteMeta(host), os.Getpid())
-				held, reserved, blocked := "held by "+who+" at peer b for 3s", "reserved for another .m by "+who, "no majority: b and c are down"
+				held, reserved, blocked := "held by "+who+" for 3s, through peer b", "reserved for another .m by "+who, "no majority: b and c are down"
 				want := map[holdkind.Kind]struct{ behind, cutOff string }{
 					holdkind.Plain: {held, blocked},
 					holdkind.Lease: {reserved, reserved + "; " + blocked},

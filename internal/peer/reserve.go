@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/gate"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/text/labelparts"
 	"github.com/conchlock/conch/view"
 )
 
@@ -111,7 +112,7 @@ func (a audited) steerReserved(ctx context.Context, lock string, h view.Holder, 
 	}
 	err := a.records.Reserve(ctx, lock, h, change)
 	if !h.IsReservation() && fault.IsAnswer(ctx, err, fault.ErrNotHeld) { // The step has ended since the view.
-		h.Token, h.Label, h.Since, meansHolder = r.Token, r.Label, r.Since, false
+		h.Token, h.Label, h.Host, h.Since, meansHolder = r.Token, r.Label, labelparts.HostOf(r.Label, ""), r.Since, false
 		err = a.records.Reserve(ctx, lock, h, change)
 	}
 	if fault.IsAnswer(ctx, err, fault.ErrNotReserved) && meansHolder {

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import json
 import signal
+import socket
 
 import pytest
 from peers import LONG, until
@@ -28,6 +29,19 @@ def test_the_leader_and_its_note(one, other, name):
         assert other.leader(name).note == b""  # That is the address of the leader before.
     with pytest.raises(ValueError):
         other.leader("")
+
+
+@pytest.mark.parametrize(
+    ("machine", "shown"),
+    [("büro-1", "büro-1"), ("a\x1b[2J\udcff b", "a?[2J? b"), ("x" * 300, "x" * 64)],
+)
+def test_a_label_does_not_hide_the_machine(
+    cluster, connect, other, name, monkeypatch, machine, shown
+):
+    monkeypatch.setattr(socket, "gethostname", lambda: machine)
+    with connect(cluster.addr["a"], label="v2").lock(name):
+        leader = other.leader(name)
+    assert (leader.label, leader.host) == ("v2", shown)
 
 
 def test_a_leader_that_loses_the_lead_is_a_candidate_again(cluster, one, name):

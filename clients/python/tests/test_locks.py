@@ -1,6 +1,8 @@
 """Locks, shares and notes with peers that work."""
 
 import gc
+import re
+import socket
 import threading
 
 import pytest
@@ -42,9 +44,8 @@ def test_a_wait_that_is_over_leaves_no_request(cluster, one, other, name, wait):
 
 def test_a_wait_names_a_holder_at_its_peer(cluster, connect, one, name):
     with connect(cluster.addr["a"], label="billing-1").lock(name):
-        with pytest.raises(
-            conch.NotAcquired, match="another caller at this peer is inside: billing-1, for "
-        ):
+        holder = re.escape(f"billing-1 on {socket.gethostname()}, for ")
+        with pytest.raises(conch.NotAcquired, match=f"at this peer is inside: {holder}"):
             one.lock(name, 0.2)
 
 

@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/view"
 )
 
@@ -131,7 +132,7 @@ func (s *scene) lapses(label, peer, reason string) {
 	if label != "" {
 		by = " by " + label
 	}
-	s.says(fmt.Sprintf("x is possibly held%s at peer %s, which %s (its lease ends in ", by, peer, reason))
+	s.says(fmt.Sprintf("x is possibly held%s through peer %s, which %s (its lease ends in ", by, peer, reason))
 	if got := s.locks("c"); !strings.Contains(got, peer+"?") || !strings.Contains(got, label) || !strings.Contains(got, reason) {
 		s.t.Errorf("conch locks prints\n%s", got)
 	}
@@ -210,7 +211,7 @@ func TestWhyExplainsALeaseWithoutAHolder(t *testing.T) {
 
 func TestWhyExplainsOtherObstacles(t *testing.T) {
 	t.Parallel()
-	const silent = "x is possibly held at peer a, which does not answer (its lease ends in "
+	const silent = "x is possibly held through peer a, which does not answer (its lease ends in "
 	inScene(t, "hold at a dead peer", func(s *scene) {
 		s.lock(s.Peer("a"), holder)
 		s.Crash("a")
@@ -238,7 +239,7 @@ func TestWhyExplainsOtherObstacles(t *testing.T) {
 		s.lock(c, holder)
 		s.CutClient(c)
 		s.pass(time.Second)
-		s.says("x is held by billing-1 at peer a")
+		s.says("x is held by billing-1 on " + label.Host())
 		s.says("lease  another ")
 	})
 	inScene(t, "abstaining voters", func(s *scene) {
@@ -322,13 +323,13 @@ func TestErrorOfAWaitNamesAHolderAtItsPeer(t *testing.T) {
 	}
 	inScene(t, "holder", func(s *scene) {
 		s.hold("a", holder)
-		fails(s, s.Client("a"), "(another caller at this peer is inside: billing-1, for 4s)")
-		fails(s, s.Peer("a"), "(another caller at this peer is inside: billing-1, for 5s)")
-		fails(s, s.Client("b"), "(waits for a)")
+		fails(s, s.Client("a"), "(another caller at this peer is inside: billing-1 on "+label.Host()+", for 4s)")
+		fails(s, s.Peer("a"), "(another caller at this peer is inside: billing-1 on "+label.Host()+", for 5s)")
+		fails(s, s.Client("b"), "(waits for peer a)")
 	})
 	inScene(t, "reader", func(s *scene) {
 		s.hold("a", reader)
-		fails(s, s.Client("a"), "another caller at this peer shares the lock: billing-1, for 4s)")
+		fails(s, s.Client("a"), "another caller at this peer shares the lock: billing-1 on "+label.Host()+", for 4s)")
 	})
 	for _, kind := range []role{holder, reader} {
 		inScene(t, "dead "+string(kind), func(s *scene) {

@@ -15,12 +15,12 @@ func TestWriteLocks(t *testing.T) {
 	var out bytes.Buffer
 	show.Locks(&out, conchtest.View())
 	show.Silent(&out, conchtest.View())
-	want := `LOCK  HELD AT  FOR  LEASE  TOKEN  WAITING  BY
-free  -        -    -      -      1        
-held  b        1m   4s     7      8        root@b: ./job
-lent  d?       -    3s     -      0        
-old   d        0s   -      8      0        its peer does not answer
-told  a        0s   1s     9      0        told to leave
+	want := `LOCK  THROUGH PEER  FOR  LEASE  TOKEN  WAITING  BY
+free  -             -    -      -      1        
+held  b             1m   4s     7      8        root@b: ./job
+lent  d?            -    3s     -      0        
+old   d             0s   -      8      0        its peer does not answer
+told  a             0s   1s     9      0        told to leave
 and at least 2 more locks
 no answer from d, for 3m: connection refused
 `
@@ -37,27 +37,27 @@ no answer from d, for 3m: connection refused
 func TestWriteWhy(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
-		"held": `held is held by root@b: ./job at peer b for 1m
+		"held": `held is held by root@b: ./job for 1m, through peer b
   token  7
   lease  another 4.1s, renewed while its peer reaches a majority
 If the holder is stuck, stop its work first, because a forced unlock stops no thread. Then run: conch unlock held --force --token 7 --reason TEXT
 waiting, in this order as far as is known:
-  1  at a  for 1m    first
-  2  at b  for 1h0m  second
-  3  at a  for 0s    third
+  1  peer a  for 1m    first
+  2  peer b  for 1h0m  second
+  3  peer a  for 0s    third
   and 5 more
 `,
 		"free": `free has no known holder, but cannot be acquired yet
 no holder is known; peer c is waiting for an answer from a and b
 waiting, in this order as far as is known:
-  1  at c  for 1s  
+  1  peer c  for 1s  
 `,
-		"lent": "lent is possibly held at peer d, which does not answer (its lease ends in 3s unless it is renewed)\n",
-		"old": `old is held at peer d for 0s; d does not answer
+		"lent": "lent is possibly held through peer d, which does not answer (its lease ends in 3s unless it is renewed)\n",
+		"old": `old is held for 0s, through peer d; peer d does not answer
   token  8
   lease  none: the lock stays with the holder until it leaves, and the peers wait for it
 `,
-		"told": `told is held at peer a for 0s; that hold has ended, but is not released yet
+		"told": `told is held for 0s, through peer a; that hold has ended, but is not released yet
   token  9
   lease  another 1s, and is not renewed
   ended  the hold is lost: me forced an unlock: why

@@ -11,9 +11,11 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/system"
+	"github.com/conchlock/conch/internal/text/release"
 )
 
 // releaseWithoutRights is the last release that knows no limited credentials.
@@ -93,7 +95,7 @@ func TestLeaseIsExplainedInAMixedCluster(t *testing.T) {
 	if err := frozen.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	upgraded.await("why x", "x is possibly held by billing-1 at peer a, which has lost touch with that client")
+	upgraded.await("why x", "x is possibly held by billing-1 through peer a, which has lost touch with that client")
 
 	for _, binary := range []string{old, current} {
 		for _, m := range machines[:2] {
@@ -102,6 +104,33 @@ func TestLeaseIsExplainedInAMixedCluster(t *testing.T) {
 			}
 		}
 	}
+}
+
+// lastUnnamedRelease is the last release that reports neither its number nor the machine of a client.
+const lastUnnamedRelease = "7bf24e81"
+
+// The status follows an upgrade, and mixed releases are no warning. A label hides no machine once the
+// holder's peer is upgraded.
+func TestUpgradeCanBeConfirmed(t *testing.T) {
+	longtest.SkipUnlessDeep(t)
+	old, current, machines := buildRelease(t, lastUnnamedRelease), os.Args[0], newMachines(t)
+	for i, binary := range []string{current, old, current} {
+		machines[i].start(binary)
+	}
+	a, b := machines[0], machines[1]
+	a.await("status", "survives 1 failure")
+	a.await("status --check", "but peer b runs another release.")
+	b.await("status --check", "Peer b cannot tell the releases of the others.")
+
+	holder, _ := conchtest.Holding(t, b.socket, "--label", "billing-1")
+	a.await("why x", "x is held by billing-1 for ")
+
+	b.start(current)
+	a.await("why x", "x is held by billing-1 on "+label.Host()+" for ")
+	if out := a.await("status", "survives 1 failure"); strings.Count(out, " "+release.Number+" ") != 3 || strings.Contains(out, "another release") {
+		t.Errorf("after the upgrade, conch status prints\n%s", out)
+	}
+	_ = holder.Cmd.Process.Signal(syscall.SIGTERM)
 }
 
 // Each machine is rolled back in turn, changes the configuration, and is upgraded again. At no time

@@ -49,7 +49,7 @@ func TestRules(t *testing.T) {
 			return strings.Contains(out, what)
 		}
 	}
-	conchtest.Wait(t, "the job to hold the lock", seen(") at peer a for "))
+	conchtest.Wait(t, "the job to hold the lock", seen(", through peer a"))
 	if r := conchtest.Start(t, addrs[0], "lock", "y", "--tls-cert", job, "--", "true"); r.Wait() != exit.Denied {
 		t.Errorf("another lock: %s", r.Err.String())
 	}
@@ -59,7 +59,7 @@ func TestRules(t *testing.T) {
 
 	change("program:other", "x")
 	conchtest.Wait(t, "the new rules", func() bool { code, _ := from("status"); return code == exit.Denied })
-	if !seen(") at peer a for ")() {
+	if !seen(", through peer a")() {
 		t.Error("the new rules have ended a hold")
 	}
 	if code, out, err := runConch(t, "unlock", "x", "--force", "--reason", "it hangs", "--addr", socket); code != exit.OK {

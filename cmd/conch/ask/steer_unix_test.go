@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/longtest"
@@ -120,7 +121,7 @@ func seeAndSteer(t *testing.T, addr string, kind holdkind.Kind) {
 	waits := conchtest.StartLock(t, addr, "x", "--label", "the next", "--", "true")
 	until("who waits", func(l view.Lock) bool { return len(l.Waiters) == 1 })
 	for _, c := range []struct{ cmd, want string }{
-		{"locks", "the job"}, {"why x", "1  at a"}, {"why x", "the next"}, {"why x\u00a0", "the next"}, {"why y", "is not held"}, {"locks --json", `"label": "the job"`}, {"status --json", `"algorithm":`},
+		{"locks", "the job"}, {"why x", "1  peer a"}, {"why x", "the next"}, {"why x\u00a0", "the next"}, {"why y", "is not held"}, {"locks --json", `"label": "the job"`}, {"status --json", `"algorithm":`},
 	} {
 		if out := ask(exit.OK, strings.Split(c.cmd, " ")...); !strings.Contains(out, c.want) {
 			t.Errorf("%s: %s", c.cmd, out)
@@ -128,7 +129,7 @@ func seeAndSteer(t *testing.T, addr string, kind holdkind.Kind) {
 	}
 	steerRefuses(t, ask)
 	if canAsk {
-		if out := ask(exit.OK, "ask", "x ", "--reason", "the disk", "--by", "me"); !strings.Contains(out, "x: asked the holder at peer a") || !strings.Contains(out, "(the job)") {
+		if out := ask(exit.OK, "ask", "x ", "--reason", "the disk", "--by", "me"); !strings.Contains(out, "x: asked the job on "+label.Host()+", with token ") || !strings.Contains(out, ", through peer a") {
 			t.Errorf("ask: %s", out)
 		}
 		conchtest.Wait(t, "the command to be asked", func() bool { _, err := os.Stat(asked); return err == nil })

@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/system"
@@ -110,7 +111,7 @@ func TestLeader(t *testing.T) {
 	})
 	conchtest.Wait(t, "the leader and its note", func() bool {
 		_, stdout, _ := runConch(t, "leader", "x", "--addr", addr)
-		return strings.Contains(stdout, "x: peer a has led since 20") && strings.Contains(stdout, `(the scheduler): "at 10.0.0.1:80\a"`)
+		return strings.Contains(stdout, "x: the scheduler on "+label.Host()+" has led since 20") && strings.Contains(stdout, `, through peer a: "at 10.0.0.1:80\a"`)
 	})
 	if _, stdout, _ := runConch(t, "leader", "x", "--addr", addr, "--json"); !strings.Contains(stdout, `"label":"the scheduler"`) {
 		t.Errorf("as JSON: %s", stdout)

@@ -101,7 +101,7 @@ func TestLockNotAcquired(t *testing.T) {
 	t.Parallel()
 	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
 		holder, in := conchtest.Holding(t, at.Addr, at.Args("x")[1:]...)
-		shown := ") at peer a for "
+		shown := ", through peer a"
 		if at.Kind == holdkind.Lease {
 			shown = "; reserved for another "
 		}

@@ -44,7 +44,7 @@ func TestLockJobsOverlap(t *testing.T) {
 	file.Close()
 	second := startJob(t, "y", flags)
 	r := conchtest.StartLock(t, "", append(append([]string{"x", "--try"}, flags...), "--", "true")...)
-	if code := r.Wait(); code != exit.NotAcquired || !strings.Contains(r.Err.String(), "at peer d for") {
+	if code := r.Wait(); code != exit.NotAcquired || !strings.Contains(r.Err.String(), ", through peer d") {
 		t.Errorf("--try: exit %d, %s", code, r.Err.String())
 	}
 	first.Finish()

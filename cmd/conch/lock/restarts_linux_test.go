@@ -123,7 +123,7 @@ func TestWaitsForPeer(t *testing.T) {
 	lock("--wait", "100ms").Exits(exit.NoPeer)
 	watcher.Await("waiting for one")
 	s.start(0)
-	watcher.Await("peer a has led")
+	watcher.Await(", through peer a")
 	_ = patient.In.Close()
 	patient.Exits(0)
 }

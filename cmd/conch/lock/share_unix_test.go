@@ -28,7 +28,7 @@ func TestLockShared(t *testing.T) {
 func TestAskSharers(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
-	r := conchtest.StartLock(t, addr, "x", "--shared", "--", "sh", "-c", `"$0" ask x | grep "all holders, including the one at peer a"`, os.Args[0])
+	r := conchtest.StartLock(t, addr, "x", "--shared", "--", "sh", "-c", `"$0" ask x | grep "all holders, including .*, through peer a"`, os.Args[0])
 	if code := r.Wait(); code != 0 {
 		t.Errorf("exit %d, %s", code, r.Err.String())
 	}

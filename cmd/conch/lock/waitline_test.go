@@ -14,8 +14,8 @@ func TestWaitingFor(t *testing.T) {
 	t.Parallel()
 	l := conchtest.View().Lock("held")
 	for place, want := range map[int]string{
-		0: "waiting for held: held by root@b: ./job at peer b for 1m",
-		2: "waiting for held (number 2 of 8): held by root@b: ./job at peer b for 1m",
+		0: "waiting for held: held by root@b: ./job for 1m, through peer b",
+		2: "waiting for held (number 2 of 8): held by root@b: ./job for 1m, through peer b",
 	} {
 		if got := waitingFor("held", place, &l, conchtest.Noon()); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)

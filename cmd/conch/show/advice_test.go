@@ -91,9 +91,9 @@ func TestVersionsOfRunners(t *testing.T) {
 	standby := view.Waiter{Peer: "b", Label: cronname.Runner{Who: "me@web2", Version: "other"}.Label()}
 
 	for want, l := range map[string]view.Lock{
-		"held by me@web1 with version new at peer a": {Holder: holder},
-		"me@web2 with version other\n":               {Holder: holder, Waiters: []view.Waiter{standby}},
-		"version new, last used 3m ago\n":            {},
+		"held by me@web1 with version new for ": {Holder: holder},
+		"me@web2 with version other\n":          {Holder: holder, Waiters: []view.Waiter{standby}},
+		"version new, last used 3m ago\n":       {},
 	} {
 		l.Name, l.Note = "shop/crontab", note
 		v := &view.View{At: now, Locks: []view.Lock{l}}

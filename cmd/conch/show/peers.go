@@ -12,6 +12,8 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/release"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -117,6 +119,32 @@ func commonColumns(list []row, at time.Time) []column {
 	return append(columns, column{"ADDRESS", func(r *row) string { return r.Addr }})
 }
 
+// releaseColumn belongs after all other columns, because scripts count them.
+func releaseColumn() column {
+	return column{"RELEASE", func(r *row) string { return release.Describe(r.Release) }}
+}
+
+// otherReleases names the peers that run another release than this command. That is no warning, because
+// each upgrade mixes releases, and relies on --check and --can-stop meanwhile.
+func otherReleases(out io.Writer, s *conch.Status) {
+	var names []string
+	for _, p := range everybody(s) {
+		if p.Release != "" && p.Release != release.Number {
+			names = append(names, p.Name)
+		}
+	}
+
+	switch {
+	case len(names) == 1:
+		fmt.Fprintf(out, "This command is release %s, but peer %s runs another release.\n", release.Number, names[0])
+	case len(names) > 1:
+		fmt.Fprintf(out, "This command is release %s, but the peers %s run another release.\n", release.Number, words.List(names))
+	}
+	if s.Release == release.Earlier && len(s.Peers) > 0 {
+		fmt.Fprintf(out, "Peer %s cannot tell the releases of the others.\n", s.Name)
+	}
+}
+
 func table(out io.Writer, columns []column, list []row) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, c := range columns {
@@ -142,7 +170,7 @@ func Peers(out io.Writer, s *conch.Status, at time.Time) error {
 	if !s.CertificateEnds.IsZero() && s.CertificateEnds.Year() < lastYear {
 		columns = append(columns, column{"CERTIFICATE UNTIL", func(r *row) string { return until(&r.PeerStatus) }})
 	}
-	return table(out, columns, list)
+	return table(out, append(columns, releaseColumn()), list)
 }
 
 func unlessZero[T comparable](value T) string {
@@ -178,7 +206,8 @@ func peersInBrief(out io.Writer, s *conch.Status, at time.Time) error {
 		}
 		list = append(list, r)
 	}
-	err := table(out, commonColumns(list, at), list)
+	err := table(out, append(commonColumns(list, at), releaseColumn()), list)
+	otherReleases(out, s)
 	switch {
 	case len(dead) > mostDead:
 		fmt.Fprintf(out, "%d members without a vote have been down for a long time; conch peers lists them, and conch remove takes them out\n", len(dead))
@@ -204,7 +233,7 @@ func until(p *conch.PeerStatus) string {
 // everybody lists the peer that was asked, and then the others.
 func everybody(s *conch.Status) []conch.PeerStatus {
 	self := conch.PeerStatus{Name: s.Name, Addr: s.Addr, Voter: s.Voter, Incarnation: s.Incarnation, Up: true, Since: s.Since, CertificateEnds: s.CertificateEnds}
-	self.Site, self.Spare = s.Site, s.Spare
+	self.Site, self.Spare, self.Release = s.Site, s.Spare, s.Release
 	return append([]conch.PeerStatus{self}, s.Peers...)
 }
 

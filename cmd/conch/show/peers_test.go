@@ -2,18 +2,20 @@ package show
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/text/release"
 )
 
 // The status has only what an operator acts on, and conch peers has the rest.
 func TestPeersInBrief(t *testing.T) {
 	now := time.Date(2026, 12, 1, 12, 0, 0, 0, time.Local)
 	never := time.Date(lastYear, 12, 31, 0, 0, 0, 0, time.UTC)
-	s := conch.Status{Name: "a", Addr: "a:1", Voter: true, Site: "x", Since: now, CertificateEnds: never, Incarnation: 77, Peers: []conch.PeerStatus{
+	s := conch.Status{Name: "a", Addr: "a:1", Voter: true, Site: "x", Since: now, CertificateEnds: never, Incarnation: 77, Release: release.Number, Peers: []conch.PeerStatus{
 		{Name: "b", Addr: "b:1", Voter: true, Dead: true, Since: now, Reason: "refused"},
 		{Name: "c", Addr: "c:1", Spare: true, Up: true, Site: "y", Since: now, CertificateEnds: now.Add(24 * time.Hour)},
 		{Name: "d", Addr: "d:1", Up: true, Since: now, CertificateEnds: never},
@@ -23,14 +25,14 @@ func TestPeersInBrief(t *testing.T) {
 	if err := peersInBrief(&brief, &s, now); err != nil {
 		t.Fatal(err)
 	}
-	const want = `PEER  STATE  SINCE  ROLE     SITE  ADDRESS
-a     up     0s     voter    x     a:1      this peer
-b     down   0s     voter    -     b:1      refused
-c     up     0s     spare    y     c:1      its certificate is valid until 2026-12-02
-d     up     0s     no vote  -     d:1
+	const want = `PEER  STATE  SINCE  ROLE     SITE  ADDRESS  RELEASE
+a     up     0s     voter    x     a:1      ` + release.Number + `   this peer
+b     down   0s     voter    -     b:1      -        refused
+c     up     0s     spare    y     c:1      -        its certificate is valid until 2026-12-02
+d     up     0s     no vote  -     d:1      -
 down for a long time, and without a vote: e. If that is for good: conch remove e
 `
-	if got := strings.ReplaceAll(strings.ReplaceAll(brief.String(), "      \n", "\n"), "  \n", "\n"); got != want {
+	if got := regexp.MustCompile(" +\n").ReplaceAllString(brief.String(), "\n"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	if err := Peers(&whole, &s, now); err != nil || !strings.Contains(whole.String(), " 77 ") || !strings.Contains(whole.String(), "e:1") {
@@ -43,5 +45,39 @@ down for a long time, and without a vote: e. If that is for good: conch remove e
 	brief.Reset()
 	if err := peersInBrief(&brief, &s, now); err != nil || strings.Count(brief.String(), "\n") != 6 || !strings.Contains(brief.String(), "1000 members") {
 		t.Errorf("with 1000 dead members, and the error %v:\n%s", err, &brief)
+	}
+}
+
+func TestOtherReleasesAreNamed(t *testing.T) {
+	const but = "This command is release " + release.Number + ", but "
+	for _, c := range []struct {
+		a, b, c      string
+		column, note string
+	}{
+		{release.Number, release.Number, "", release.Number + " " + release.Number + " -", ""},
+		{release.Number, release.Earlier, "", release.Number + " <0.14 -", but + "peer b runs another release.\n"},
+		{"9.0.0", release.Number, release.Earlier, "9.0.0 " + release.Number + " <0.14", but + "the peers a and c run another release.\n"},
+		{release.Earlier, "", "", "<0.14 - -", but + "peer a runs another release.\nPeer a cannot tell the releases of the others.\n"},
+	} {
+		s := conch.Status{Name: "a", Voter: true, Release: c.a, Peers: []conch.PeerStatus{
+			{Name: "b", Voter: true, Up: true, Release: c.b},
+			{Name: "c", Voter: true, Up: true, Release: c.c},
+		}}
+		var out strings.Builder
+		if err := peersInBrief(&out, &s, time.Time{}); err != nil {
+			t.Fatal(err)
+		}
+
+		lines := strings.SplitN(out.String(), "\n", 5)
+		var column []string
+		for _, line := range lines[1:4] {
+			column = append(column, strings.Fields(line)[5])
+		}
+		if strings.Join(column, " ") != c.column || lines[4] != c.note {
+			t.Errorf("got\n%swant the releases %s, and the note %q", &out, c.column, c.note)
+		}
+		if roll := RollOf(&s, time.Time{}); roll.Self.Release != c.a || roll.Others[0].Release != c.b {
+			t.Errorf("the JSON has %+v", roll)
+		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 func TestReservedLock(t *testing.T) {
 	now := time.Now()
 	r := &view.Reservation{Token: 7, Label: "build-17", Since: now.Add(-20 * time.Minute), Renewed: now.Add(-9 * time.Minute), Until: now.Add(21 * time.Minute)}
-	step := &view.Holder{Peer: "b", Token: 9, Label: "migrate", Since: now.Add(-time.Second), Deadline: now.Add(2 * time.Second), Reservation: r}
+	step := &view.Holder{Peer: "b", Token: 9, Label: "migrate", Host: "web1", Since: now.Add(-time.Second), Deadline: now.Add(2 * time.Second), Reservation: r}
 	v := &view.View{At: now, Locks: []view.Lock{{Name: "deploy", Holder: &view.Holder{Peer: "a", Token: 7, Reservation: r}}, {Name: "my db", Holder: step}}}
 	var got strings.Builder
 	Locks(&got, v)
@@ -20,10 +20,10 @@ func TestReservedLock(t *testing.T) {
 		Why(&got, v, l.Name)
 		fmt.Fprintln(&got, l.Explain(now))
 	}
-	const want = `LOCK    HELD AT     FOR  LEASE  TOKEN  WAITING  BY
-deploy  (reserved)  20m  21m    7      0        build-17
-my db   (reserved)  20m  21m    7      0        build-17
-        b           1s   2s     9               migrate
+	const want = `LOCK    THROUGH PEER  FOR  LEASE  TOKEN  WAITING  BY
+deploy  (reserved)    20m  21m    7      0        build-17
+my db   (reserved)    20m  21m    7      0        build-17
+        b             1s   2s     9               migrate on web1
 deploy is reserved by build-17 (for 20m so far), and was last renewed 9m ago.
 It is free in 21m, unless it is renewed.
   token  7
@@ -32,9 +32,9 @@ reserved for another 21m by build-17
 my db is reserved by build-17 (for 20m so far), and was last renewed 9m ago.
 It is free in 21m, unless it is renewed.
   token  7
-  step   at b for 1s, with token 9: migrate
-If the holder is stuck, stop its work first, because a forced unlock stops no thread. Then run: conch unlock 'my db' --force --token 7 --reason TEXT
-held by migrate at peer b for 1s; reserved for another 21m by build-17
+  step   migrate on web1 (for 1s, with token 9, through peer b)
+If the holder is stuck, stop its work on web1 first, because a forced unlock stops no thread. Then run: conch unlock 'my db' --force --token 7 --reason TEXT
+held by migrate on web1 for 1s, through peer b; reserved for another 21m by build-17
 `
 	if got.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", &got, want)

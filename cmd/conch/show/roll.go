@@ -41,6 +41,7 @@ type rollPeer struct {
 	Site            string    `json:"site,omitempty"`
 	Spare           bool      `json:"spare,omitempty"`
 	Dead            bool      `json:"dead,omitempty"`
+	Release         string    `json:"release,omitempty"`
 }
 
 // seconds is a duration as in "0.5s".
@@ -56,7 +57,7 @@ func RollOf(s *conch.Status, at time.Time) Roll {
 	var all []rollPeer
 	for _, p := range append(everybody(s), s.Unlinked...) {
 		to := rollPeer{Name: p.Name, Addr: p.Addr, Voter: p.Voter, Incarnation: p.Incarnation, Up: p.Up, Since: p.Since, Reason: p.Reason, Suspected: p.Suspected, CertificateEnds: p.CertificateEnds}
-		to.Site, to.Spare, to.Dead = p.Site, p.Spare, p.Dead
+		to.Site, to.Spare, to.Dead, to.Release = p.Site, p.Spare, p.Dead, p.Release
 		if p.RoundTrip > 0 {
 			to.RoundTrip = new(seconds(p.RoundTrip))
 		}

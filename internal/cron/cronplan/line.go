@@ -8,6 +8,7 @@ import (
 	"github.com/conchlock/conch/internal/cron/crontab"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/text/labelparts"
 	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
@@ -144,7 +145,7 @@ func (l Line) beginning(record *memo.Memo, m Minute, listed time.Time) time.Time
 func DescribeWait(j *crontab.Job, h *view.Holder) string {
 	r := h.Reservation
 	if r == nil {
-		return fmt.Sprintf("waiting until %s releases the job's lock", cmp.Or(h.Label, "a client of "+h.Peer))
+		return fmt.Sprintf("waiting until %s releases the job's lock", cmp.Or(labelparts.On(h.Label, h.Host), "a client of peer "+h.Peer))
 	}
 	return fmt.Sprintf("waiting for the lease of %s, which ends at %s unless it is renewed or released",
 		cmp.Or(r.Label, "an earlier run"), j.Schedule.In(r.Until).Format(time.RFC3339))

@@ -83,14 +83,14 @@ func checked(j *view.Job) (crontab string, isCheck bool) {
 }
 
 // Describe returns a line for each crontab that has a job in the list. It says where the crontab is active,
-// and which versions its runners use.
+// and which versions and releases its runners use.
 func (all Crontabs) Describe(jobs []view.Job) (lines []string) {
 	for _, c := range listed(jobs) {
 		r, found := all[c.Name]
 		if found {
 			c.Active, c.Idle = r.Active, r.Idle
 		}
-		lines = append(lines, c.Describe()+r.describe())
+		lines = append(lines, c.Describe()+r.describe()+r.describeReleases())
 	}
 	slices.Sort(lines)
 	return slices.Compact(lines)

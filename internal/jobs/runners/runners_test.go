@@ -66,7 +66,7 @@ func TestVersionsAndStandbys(t *testing.T) {
 	} {
 		jobs := []view.Job{failedLine(), check()}
 		found := find(t, c.view, jobs...)
-		if got := found.Describe(jobs); !slices.Equal(got, []string{c.want}) {
+		if got := found.Describe(jobs); len(got) != 1 || !strings.HasPrefix(got[0], c.want+" Conch's release: ") {
 			t.Errorf("\n got %q\nwant %q", got, c.want)
 		}
 		steps := found.Advice(&jobs[0], time.Now()).Steps
@@ -74,6 +74,27 @@ func TestVersionsAndStandbys(t *testing.T) {
 			t.Errorf("%s\nThe steps are %+v", c.want, steps)
 		}
 	}
+}
+
+func TestReleasesOfRunners(t *testing.T) {
+	v := deployed(label("web4", "new"), label("web3", "new"), label("web2", "new"), label("web5", "new"), "no runner")
+	l := &v.Locks[0]
+	l.Holder.Release = "0.14.0"
+	for i, release := range []string{"earlier", "0.14.0", "earlier", "", "0.15.0"} {
+		l.Waiters[i].Release = release
+	}
+	jobs := []view.Job{check()}
+	wantEnd := func(want string) {
+		t.Helper()
+		if got := find(t, v, jobs...).Describe(jobs); len(got) != 1 || !strings.HasSuffix(got[0], want) {
+			t.Errorf("got %q, want the end %q", got, want)
+		}
+	}
+	wantEnd(". Conch's release: 0.14.0 on web1 and web3; <0.14 on web2 and web4; unknown on web5.")
+
+	// A runner whose peer does not answer may have been restarted since.
+	l.Holder.Silent = true
+	wantEnd(". Conch's release: 0.14.0 on web3; <0.14 on web2 and web4; unknown on web5.")
 }
 
 // The record of the check does not say whether a machine is active, but the lock does.
@@ -107,7 +128,7 @@ func TestLabelsForPeople(t *testing.T) {
 	if got := runners.ForPeople(v).Locks[0].Holder.Label; got != "me@web1" {
 		t.Errorf("without a note, the holder is %q", got)
 	}
-	if got := v.Locks[0].Explain(time.Now()); !strings.HasPrefix(got, "held by me@web1 at peer a") {
+	if got := v.Locks[0].Explain(time.Now()); !strings.HasPrefix(got, "held by me@web1 for ") {
 		t.Errorf("without a note, the lock is %q", got)
 	}
 }

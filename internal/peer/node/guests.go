@@ -53,7 +53,7 @@ func (n *Node) Guests(lock string) (list []PeerStatus) {
 func (n *Node) peerStatus(name algo.PeerName, p *peer) PeerStatus {
 	return PeerStatus{
 		Name: name, Incarnation: p.incarnation, Up: p.up, Since: p.since, Reason: p.reason, Suspected: p.suspected,
-		OnDemand: n.cfg.Transport.OnDemand(name),
+		OnDemand: n.cfg.Transport.OnDemand(name), Release: p.release,
 	}
 }
 

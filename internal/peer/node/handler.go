@@ -23,6 +23,7 @@ func (n *Node) Contact(c Contact) {
 	}
 	p.incarnation, p.link, p.forgets, p.noTickets = c.Incarnation, c.Link, c.Forgets, c.NoTickets
 	p.legacy, p.dropsTimers, p.presence = c.Legacy, c.DropsTimers, presences{older: c.Older, ungated: c.Ungated}
+	p.release = c.Release
 	if p.gone {
 		return
 	}

@@ -158,8 +158,8 @@ func TestGiveUp(t *testing.T) {
 		h := c.acquire("b", "x")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := c.nodes["a"].Acquire(ctx, "x", locker.Request{}); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "waits for b") {
-			t.Errorf("got %v, want a deadline exceeded that says: waits for b", err)
+		if _, err := c.nodes["a"].Acquire(ctx, "x", locker.Request{}); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "waits for peer b") {
+			t.Errorf("got %v, want a deadline exceeded that says: waits for peer b", err)
 		}
 		// The release's message takes 1 to 2 ms, so over these delays the grant
 		// comes before, at, and after the moment of giving up.

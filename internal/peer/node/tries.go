@@ -61,5 +61,5 @@ func (n *Node) taken(o *algo.Output) {
 // giveWay ends a try that is answered.
 func (n *Node) giveWay(w *waiter, holder algo.PeerName) error {
 	_ = n.abandon(w, fault.ErrTaken) // The answer says more than the peers that it waits for.
-	return fault.Wait{Peers: []string{string(holder)}, Text: "held at " + string(holder)}.Wrap(fault.ErrTaken)
+	return fault.Wait{Peers: []string{string(holder)}, Text: "held through peer " + string(holder)}.Wrap(fault.ErrTaken)
 }

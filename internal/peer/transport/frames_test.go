@@ -28,7 +28,7 @@ func hellos() []*link.Hello {
 			},
 		},
 		From: "a", To: "b", Incarnation: 9, Clock: 11, Known: 13, Process: 1<<64 - 1, KnownProcess: 17, KnewEarlier: true, Floor: 19, Abstains: 23,
-		Former: []algo.PeerName{"x", "y"},
+		Former: []algo.PeerName{"x", "y"}, Release: "0.14.0",
 	}}
 }
 

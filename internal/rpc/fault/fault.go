@@ -162,7 +162,7 @@ func (e *Error) Unwrap() error { return e.Kind }
 // Wait says what a call was waiting for when it gave up.
 type Wait struct {
 	Peers []string
-	Text  string // It is for people, as in "waits for b".
+	Text  string // It is for people, as in "waits for peer b".
 }
 
 // Suffix returns the text in parentheses, for the end of a sentence, if there is one.

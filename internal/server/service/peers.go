@@ -95,6 +95,7 @@ func roll(s *view.Status) *conchv1.Roll {
 		Health:    viewcodec.EncodeHealth(s.Health),
 	}
 	r.Self.CertificateEnds, r.Self.Site, r.Self.Spare = viewcodec.EncodeTime(s.CertificateEnds), s.Site, s.Spare
+	r.Self.Release = s.Release
 	r.Others, r.Unlinked = encodePeers(s.Peers), encodePeers(s.Unlinked)
 	return r
 }
@@ -102,7 +103,7 @@ func roll(s *view.Status) *conchv1.Roll {
 func encodePeers(peers []view.PeerStatus) (list []*conchv1.Peer) {
 	for _, o := range peers {
 		p := &conchv1.Peer{
-			Name: o.Name, Addr: o.Addr, Voter: o.Voter, Incarnation: o.Incarnation, Site: o.Site, Spare: o.Spare, Dead: o.Dead,
+			Name: o.Name, Addr: o.Addr, Voter: o.Voter, Incarnation: o.Incarnation, Site: o.Site, Spare: o.Spare, Dead: o.Dead, Release: o.Release,
 			Up: o.Up, Since: timestamppb.New(o.Since), Reason: o.Reason, Suspected: o.Suspected, CertificateEnds: viewcodec.EncodeTime(o.CertificateEnds),
 		}
 		if o.RoundTrip > 0 {
@@ -125,7 +126,7 @@ func shortRoll(peer *peer.Peer) *conchv1.Roll {
 func inUse(s *view.Status) (locks []*conchv1.LockStatus) {
 	for _, l := range s.Locks {
 		locks = append(locks, &conchv1.LockStatus{
-			Name: l.Name, Held: l.Held, Token: uint64(l.Token), Label: l.Label,
+			Name: l.Name, Held: l.Held, Token: uint64(l.Token), Label: l.Label, Host: l.Host,
 			Since: timestamppb.New(l.Since), Waiters: uint32(l.Waiters), WaitsFor: l.WaitsFor,
 			Deadline: viewcodec.EncodeTime(l.Deadline),
 		})

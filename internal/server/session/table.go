@@ -78,6 +78,8 @@ type Options struct {
 	Origin string
 	// Label describes the requests that have no label of their own.
 	Label string
+	// Host and Release describe all requests of the session, as in locker.Request.
+	Host, Release string
 	// TTL is how long the session lasts without a call.
 	TTL time.Duration
 	// Punctual is explained in the package comment.

@@ -49,6 +49,20 @@ func UserAtHost() string {
 	return userName() + "@" + cmp.Or(host, "unknown")
 }
 
+// maxHost is the longest name of a machine that is shown, in bytes. Linux has the same limit.
+const maxHost = 64
+
+// Host returns the name of this machine or container, or "" if the system does not tell.
+func Host() string {
+	host, _ := os.Hostname()
+	return CleanHost(host)
+}
+
+// CleanHost makes the name of a machine short and printable, so that an odd name never costs a lock.
+func CleanHost(name string) string {
+	return strings.TrimSpace(shorten(Printable(name), maxHost))
+}
+
 // userName returns the user's ID if the account has no name, as is common in containers.
 func userName() string {
 	if u, err := user.Current(); err == nil {

@@ -28,7 +28,7 @@ func namesPeers(t *testing.T, s []Source) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, words := []string{holder.Peer}, "waits for "+holder.Peer
+	want, words := []string{holder.Peer}, "waits for peer "+holder.Peer
 	if v, err := s[0].Look(t.Context(), "x"); err != nil {
 		t.Fatal(err)
 	} else if v.Peer == holder.Peer {
@@ -52,7 +52,7 @@ func namesPeers(t *testing.T, s []Source) {
 	_, err = conch.LockAll(ctx, s[0].Mutex("free"), m)
 	check(err, context.Canceled)
 
-	words = strings.Replace(words, "waits for", "held at", 1)
+	words = strings.Replace(words, "waits for", "held through", 1)
 	_, err = m.TryLock(t.Context())
 	check(err, conch.ErrTaken)
 }

@@ -1,4 +1,4 @@
-// Package labelparts takes the default label of a holder apart.
+// Package labelparts takes the default label of a holder apart, and joins any label with its machine.
 package labelparts
 
 import (
@@ -29,4 +29,27 @@ func Of(label string) (Parts, bool) {
 // MayName reports whether the label names a program, as far as the label has been kept.
 func (p Parts) MayName(program string) bool {
 	return p.Program == program || !p.Whole && strings.HasPrefix(program, p.Program)
+}
+
+// HostOf returns the machine of a caller: the one that it has named or, failing that, the one in its
+// default label. It returns "" if the caller has said neither.
+func HostOf(label, named string) string {
+	// A view can have thousands of labels, and matching the whole form is slow.
+	if named != "" || !strings.Contains(label, " (process") {
+		return named
+	}
+	by, _ := Of(label)
+	return by.Host
+}
+
+// On names a caller and its machine, as in "request 17 on web1". Either may be empty. It leaves out the
+// machine if the label is that name, or already has it after an @.
+func On(label, host string) string {
+	switch {
+	case host == "", label == host, strings.Contains(label+" ", "@"+host+" "):
+		return label
+	case label == "":
+		return "a client on " + host
+	}
+	return label + " on " + host
 }

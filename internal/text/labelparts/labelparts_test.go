@@ -25,3 +25,36 @@ func TestCutLabel(t *testing.T) {
 		}
 	}
 }
+
+func TestHostOf(t *testing.T) {
+	for _, c := range []struct{ label, named, want string }{
+		{"request 17", "web1", "web1"},
+		{"me@web2 (process 7, sh)", "web1", "web1"},
+		{"me@büro-1 (process 7, sh)", "", "büro-1"},
+		{"build-17 from me@web2 (process 7, sh)", "", "web2"},
+		{"mail to me@example.org", "", ""},
+		{"request 17", "", ""},
+	} {
+		if got := HostOf(c.label, c.named); got != c.want {
+			t.Errorf("HostOf(%q, %q) = %q, want %q", c.label, c.named, got, c.want)
+		}
+	}
+}
+
+func TestOn(t *testing.T) {
+	for _, c := range []struct{ label, host, want string }{
+		{"request 17", "web1", "request 17 on web1"},
+		{"request 17", "", "request 17"},
+		{"", "web1", "a client on web1"},
+		{"", "", ""},
+		{"web1", "web1", "web1"},
+		{"me@web1", "web1", "me@web1"},
+		{"me@web1 (process 7, sh)", "web1", "me@web1 (process 7, sh)"},
+		{"me@web10", "web1", "me@web10 on web1"},
+		{"backup of web1", "web1", "backup of web1 on web1"},
+	} {
+		if got := On(c.label, c.host); got != c.want {
+			t.Errorf("On(%q, %q) = %q, want %q", c.label, c.host, got, c.want)
+		}
+	}
+}

@@ -1,4 +1,4 @@
-"""The default label, with which an operator can find the process that holds a lock."""
+"""The default label and the machine, with which an operator can find the holder of a lock."""
 
 from __future__ import annotations
 
@@ -10,11 +10,17 @@ import sys
 
 _UNSET = ("python", "")  # The first is the default in the signatures of Conch and AsyncConch.
 _MAX_LABEL = 200
+_MAX_HOST = 64
 
 
 def label_or_default(label: str) -> str:
     """Return the label or, if none was chosen, one like "deploy@web1 (process 4711, job.py)"."""
     return default_label() if label in _UNSET else label
+
+
+def host() -> str:
+    """Return the name of this machine or container, which the peers show beside any label."""
+    return _shorten(socket.gethostname(), _MAX_HOST)
 
 
 def default_label() -> str:

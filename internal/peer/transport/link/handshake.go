@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/text/release"
 )
 
 // hello says who this peer is to another.
@@ -19,6 +20,7 @@ func (t *Transport) hello(to algo.PeerName, floor uint64) *Hello {
 		Clock:       t.cfg.Clock,
 		Process:     t.process,
 		Floor:       floor,
+		Release:     release.Number,
 	}
 	if h.Configuration.Version > 0 {
 		h.VersionMin = versionLegacy + 1

@@ -13,6 +13,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/text/cronname"
+	"github.com/conchlock/conch/internal/text/release"
 )
 
 // withPast starts a cluster as users do, and gives it the jobs of testdata/past. The page is that of web1.
@@ -38,6 +39,7 @@ func withCrontab(t *testing.T) *operated {
 		o.hold(host, "lead", "shop/crontab", label(host, "4be21c"))
 	}
 	o.says("#crontabs", "Standing by: web2 and web3 with version 4be21c.")
+	o.says("#crontabs", "Conch's release: "+release.Number+" on web1, web2 and web3.")
 	return o
 }
 

@@ -76,7 +76,7 @@ func TestAdminAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.click(`[data-lock=x]`)
-	p.says("#why", ", cat) at peer a for ")
+	p.says("#why", ", through peer a")
 	p.picture("admin.png")
 	const controls = `[...document.querySelectorAll("button, select, output, svg")].filter(e => e.checkVisibility() && !e.dataset.lock).map(e => e.outerHTML).join()`
 	if shown := value[string](p, controls); shown != "" {
@@ -116,7 +116,7 @@ func TestLeaseWithoutAHolder(t *testing.T) {
 	if err := exec.Command("kill", "-STOP", strconv.Itoa(holder.Process.Pid)).Run(); err != nil {
 		t.Fatal(err)
 	}
-	p.says("#why", "Possibly held by <b id=markup>billing-1</b> at peer a, which has lost touch with that client (its lease ends in ")
+	p.says("#why", "Possibly held by <b id=markup>billing-1</b> through peer a, which has lost touch with that client (its lease ends in ")
 	p.says("#locks", "unknown")
 	p.wait(`!document.querySelector("#markup")`)
 	p.picture("lapsing.png")

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/conchlock/conch/internal/text/release"
 )
 
 // operated is a cluster of three voters, of which c can be ended. The page is that of a.
@@ -75,6 +77,16 @@ func (o *operated) job(lock, every string, code int) {
 	}
 }
 
+// thisMachine returns the machine of all holders and waiters.
+func thisMachine(t *testing.T) string {
+	t.Helper()
+	host, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return host
+}
+
 // says waits until an element has a text.
 func (p *tab) says(selector, text string) {
 	p.Helper()
@@ -115,7 +127,10 @@ func TestOverview(t *testing.T) {
 	o.says("#why", ", and by 1 other holder.")
 	o.hold("c", "lock", "pool", "the third", "--slots", "2")
 	o.says("#locks", "1 waiter")
-	o.says("#lock ol", "the third at c")
+	o.says("#lock ol", "the third on "+thisMachine(t)+" through peer c")
+	o.says("#locks", "the first on "+thisMachine(t))
+	o.says("#leaders", "1 candidate\non "+thisMachine(t))
+	o.says("#members tbody tr", release.Number)
 	o.lists("jobs", "invoices", "sweep", "backup")
 	o.lists("leaders", "scheduler")
 	o.lists("locks", "migration", "pool")
@@ -184,7 +199,8 @@ func TestPeersFail(t *testing.T) {
 	o.hold("b", "lock", "billing", "the biller")
 	o.says("#locks", "the biller")
 	o.hold("a", "lock", "billing", "")
-	o.says("#why", "Held by the biller at peer b"+suffix+" for ")
+	o.says("#why", "Held by the biller on "+thisMachine(t)+" for ")
+	o.says("#why", ", through peer b"+suffix)
 	row("a", `up\s*for \w+\s+this peer`)
 
 	if err := o.c.Process.Kill(); err != nil {
@@ -217,13 +233,13 @@ func TestLockNamesInLinks(t *testing.T) {
 	o.hold("a", "lock", "deploy@3", "the deployer")
 	o.follow("live/deploy@3")
 	o.says("#lock", "Lock deploy@3\n")
-	o.says("#why", "Held by the deployer at peer a")
+	o.says("#why", "Held by the deployer on "+thisMachine(t))
 
 	p := open(t, serve(t, "ui", odd, "--addr", "unix:"+filepath.Join(o.dir, "b")))
-	p.says("#why", "Held by the mailer at peer a")
+	p.says("#why", "Held by the mailer on "+thisMachine(t))
 	p.click(`[data-lock="deploy@3"]`)
 	p.wait(`location.hash == "#live/deploy%403"`)
-	p.says("#why", "Held by the deployer at peer a")
+	p.says("#why", "Held by the deployer on "+thisMachine(t))
 }
 
 // Of 500 locks a few are shown, until somebody wants all or uses the filter.
@@ -257,7 +273,7 @@ func TestManyLocks(t *testing.T) {
 	o.says("#locks h2", "10 of 500")
 	o.click(`[data-lock=tenant-499]`)
 	o.says("#lock", "Lock tenant-499\n")
-	o.says("#why", "Held by the importer at peer b for ")
+	o.says("#why", "Held by the importer on "+thisMachine(t))
 	o.narrow("many-390-dark.png")
 	call("Close", fmt.Sprintf(`{"session": %q}`, session))
 	o.says("#locks", "No lock is held or waited for.")

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/text/release"
 	"github.com/conchlock/conch/view"
 )
 
@@ -14,6 +15,7 @@ type Peer struct {
 	Voter     bool      `json:"voter"`
 	Spare     bool      `json:"spare,omitempty"`
 	Site      string    `json:"site,omitempty"`
+	Release   string    `json:"release,omitempty"` // for people
 	Algorithm string    `json:"algorithm"`
 	Links     []Link    `json:"links"`
 	Addr      string    `json:"addr"`
@@ -25,15 +27,16 @@ type Peer struct {
 
 // Link is how a peer sees its link to another one.
 type Link struct {
-	Name   string    `json:"name"`
-	Voter  bool      `json:"voter"`
-	Spare  bool      `json:"spare,omitempty"`
-	Site   string    `json:"site,omitempty"`
-	Dead   bool      `json:"dead,omitempty"`
-	Up     bool      `json:"up"`
-	Reason string    `json:"reason,omitempty"` // why it is down
-	Addr   string    `json:"addr"`
-	Since  time.Time `json:"since,omitzero"` // when Up last changed
+	Name    string    `json:"name"`
+	Voter   bool      `json:"voter"`
+	Spare   bool      `json:"spare,omitempty"`
+	Site    string    `json:"site,omitempty"`
+	Release string    `json:"release,omitempty"` // for people
+	Dead    bool      `json:"dead,omitempty"`
+	Up      bool      `json:"up"`
+	Reason  string    `json:"reason,omitempty"` // why it is down
+	Addr    string    `json:"addr"`
+	Since   time.Time `json:"since,omitzero"` // when Up last changed
 	// Unlinked means that the two peers need no link, so Up says nothing about the other one.
 	Unlinked bool `json:"unlinked,omitempty"`
 }
@@ -41,7 +44,7 @@ type Link struct {
 func peerOf(s conch.Status) *Peer {
 	p := &Peer{
 		Name: s.Name, Voter: s.Voter, Algorithm: s.Algorithm, Links: []Link{}, Addr: s.Addr, Since: s.Since,
-		Health: s.Health, Summary: s.Summary(), Spare: s.Spare, Site: s.Site,
+		Health: s.Health, Summary: s.Summary(), Spare: s.Spare, Site: s.Site, Release: release.Describe(s.Release),
 	}
 	for _, o := range s.Peers {
 		p.Links = append(p.Links, linkOf(o, false))
@@ -54,7 +57,7 @@ func peerOf(s conch.Status) *Peer {
 
 func linkOf(p conch.PeerStatus, unlinked bool) Link {
 	return Link{
-		Name: p.Name, Voter: p.Voter, Spare: p.Spare, Site: p.Site, Dead: p.Dead,
+		Name: p.Name, Voter: p.Voter, Spare: p.Spare, Site: p.Site, Dead: p.Dead, Release: release.Describe(p.Release),
 		Up: p.Up, Reason: cmp.Or(p.Suspected, p.Reason), Addr: p.Addr, Since: p.Since, Unlinked: unlinked,
 	}
 }

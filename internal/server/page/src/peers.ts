@@ -36,7 +36,8 @@ function judged(live: Live): Judged[] {
 export function peerRows(live: Live): Row[] {
   return judged(live).map(({ peer, c }: Judged): Row => {
     const role = (peer.voter ? "voter" : peer.spare ? "spare" : "no vote") + (peer.site ? ` in ${peer.site}` : "");
-    return { name: peer.name, words: `${role} ${c.state} ${peer.addr}`, cells: (): Cell[] => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"]] };
+    const release = peer.release ?? "unknown";
+    return { name: peer.name, words: `${role} ${c.state} ${peer.addr} ${release}`, cells: (): Cell[] => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"], [release]] };
   });
 }
 

@@ -1,4 +1,4 @@
-import { type Holder, holders, type Lock, peersOf, type Reservation, type Waiter } from "./cluster.js";
+import { type Holder, holders, hostsOf, type Lock, type Reservation, type Waiter } from "./cluster.js";
 import { h } from "./dom.js";
 import type { Live } from "./live.js";
 import type { Cell, Row } from "./table.js";
@@ -22,7 +22,7 @@ function callers(lock: Lock): string {
   const reservation = lock.holder?.reservation;
   const reserved = reservation ? `reserved ${reservation.label ?? ""} ` : "";
   const lapsing = lock.lapsing ? `${lock.lapsing.peer} ${lock.lapsing.label ?? ""} ` : "";
-  return reserved + lapsing + [...holders(lock), ...lock.waiters].map((c: Holder | Waiter): string => `${c.peer} ${c.label ?? ""}`).join(" ");
+  return reserved + lapsing + [...holders(lock), ...lock.waiters].map((c: Holder | Waiter): string => `${c.peer} ${c.label ?? ""} ${c.host ?? ""}`).join(" ");
 }
 
 function holdersCell(lock: Lock, live: Live): Cell {
@@ -47,9 +47,10 @@ function holderLine(holder: Holder, live: Live): Node {
   return h("li", {}, ...who(holder), ...(trouble ? [badge("warn", trouble)] : []), h("small", {}, facts.join(", ")));
 }
 
-// who names a holder or waiter, and its peer.
+// who names a holder or waiter, its machine and its peer.
 export function who(caller: Holder | Waiter): Cell {
-  return [`${caller.label ?? ""} at `, h("b", {}, caller.peer), " "];
+  const machine = caller.host ? [" on ", h("b", {}, caller.host)] : [];
+  return [caller.label ?? "a client", ...machine, h("span", { class: "dim" }, ` through peer ${caller.peer} `)];
 }
 
 // share says how much of a lock a holder or waiter takes, unless that is all of it.
@@ -60,13 +61,13 @@ export function share(holder: Holder | Waiter): string {
 
 // waitersCell counts the waiters. With live it says how long the first has waited, too.
 function waitersCell(lock: Lock, noun: string, live?: Live): Cell {
-  const peers = peersOf(lock.waiters);
-  if (peers.length === 0) {
+  const hosts = hostsOf(lock.waiters);
+  if (hosts.length === 0) {
     return [h("span", { class: "dim" }, "none")];
   }
-  const at = `at ${list(peers.length > 5 ? [...peers.slice(0, 4), `${peers.length - 4} more peers`] : peers)}`;
+  const where = `on ${list(hosts.length > 5 ? [...hosts.slice(0, 4), `${hosts.length - 4} more machines`] : hosts)}`;
   const longest = live ? `, for up to ${duration(Math.max(...lock.waiters.map((w: Waiter): number => live.age(w.since))))}` : "";
-  return [count(lock.waiters.length + lock.more, noun), h("small", {}, at + longest)];
+  return [count(lock.waiters.length + lock.more, noun), h("small", {}, where + longest)];
 }
 
 // badge marks a state with a colour.

@@ -22,7 +22,7 @@ from .._errors import (
 )
 from .._failover._events import NEVER, Action, Event
 from .._failover._failover import Machine
-from .._label import label_or_default
+from .._label import host, label_or_default
 from .._thread import _habits
 from .._thread._log import Log
 from .._thread._loop import spawn, urgently
@@ -312,6 +312,7 @@ class Client:
             None,
             ttl=None if settings.ttl is None else format_duration(settings.ttl),
             label=self._label,
+            host=host(),
             process=process(),
             alone=settings.alone,
             punctual=True,

@@ -36,6 +36,8 @@ class Leader:
         silent: Its peer no longer answers, so this is what the peer said last.
         reserved_until: When its long lease or detached lock ends unless it is renewed, or None for
             an ordinary hold. A renewal does not count as a change of the leader.
+        host: The name of its machine or container, as it has reported that. It is "" if that is
+            unknown, as for a long lease with a label, or with a peer of release 0.13 or earlier.
     """
 
     peer: str
@@ -44,6 +46,7 @@ class Leader:
     note: bytes
     silent: bool
     reserved_until: datetime.datetime | None = field(default=None, compare=False)
+    host: str = field(default="", compare=False)
 
 
 def _leader_in(answer: Message) -> Leader | None:
@@ -56,7 +59,8 @@ def _leader_in(answer: Message) -> Leader | None:
             label, silent = holder.get("label", ""), holder.get("silent", False)
             until = holder.get("reservation", {}).get("until")
             reserved = parse_time(until) if until else None
-            return Leader(holder["peer"], int(holder["token"]), label, note, silent, reserved)
+            host = holder.get("host", "")
+            return Leader(holder["peer"], int(holder["token"]), label, note, silent, reserved, host)
     return None
 
 

@@ -55,6 +55,7 @@ _NO_ROOM_ALERT, _NO_ROOM_REASON = b"\x15\x03\x03\x00\x02\x02\x5a", "TLSV1_ALERT_
 _NEWER_FIELDS = (
     "alone",
     "final",
+    "host",
     "hungAfter",
     "leads",
     "lost",

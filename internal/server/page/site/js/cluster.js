@@ -4,6 +4,6 @@ export function holders(lock) {
 export function isLead(lock) {
     return (lock.holder ?? lock.waiters[0])?.leads === true;
 }
-export function peersOf(callers) {
-    return [...new Set(callers.map((c) => c.peer))];
+export function hostsOf(waiters) {
+    return [...new Set(waiters.map((w) => w.host ?? "an unknown machine"))];
 }

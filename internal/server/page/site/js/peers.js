@@ -16,7 +16,8 @@ function judged(live) {
 export function peerRows(live) {
     return judged(live).map(({ peer, c }) => {
         const role = (peer.voter ? "voter" : peer.spare ? "spare" : "no vote") + (peer.site ? ` in ${peer.site}` : "");
-        return { name: peer.name, words: `${role} ${c.state} ${peer.addr}`, cells: () => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"]] };
+        const release = peer.release ?? "unknown";
+        return { name: peer.name, words: `${role} ${c.state} ${peer.addr} ${release}`, cells: () => [[role], healthCell(peer, c, live), [peer.addr || "not known yet"], [release]] };
     });
 }
 export function peerChips(live) {

@@ -1,4 +1,4 @@
-import { holders, peersOf } from "./cluster.js";
+import { holders, hostsOf } from "./cluster.js";
 import { h } from "./dom.js";
 import { count, duration, list } from "./words.js";
 export function lockRow(lock, live) {
@@ -14,7 +14,7 @@ function callers(lock) {
     const reservation = lock.holder?.reservation;
     const reserved = reservation ? `reserved ${reservation.label ?? ""} ` : "";
     const lapsing = lock.lapsing ? `${lock.lapsing.peer} ${lock.lapsing.label ?? ""} ` : "";
-    return reserved + lapsing + [...holders(lock), ...lock.waiters].map((c) => `${c.peer} ${c.label ?? ""}`).join(" ");
+    return reserved + lapsing + [...holders(lock), ...lock.waiters].map((c) => `${c.peer} ${c.label ?? ""} ${c.host ?? ""}`).join(" ");
 }
 function holdersCell(lock, live) {
     const all = holders(lock);
@@ -36,20 +36,21 @@ function holderLine(holder, live) {
     return h("li", {}, ...who(holder), ...(trouble ? [badge("warn", trouble)] : []), h("small", {}, facts.join(", ")));
 }
 export function who(caller) {
-    return [`${caller.label ?? ""} at `, h("b", {}, caller.peer), " "];
+    const machine = caller.host ? [" on ", h("b", {}, caller.host)] : [];
+    return [caller.label ?? "a client", ...machine, h("span", { class: "dim" }, ` through peer ${caller.peer} `)];
 }
 export function share(holder) {
     const [take, of] = holder.share?.split("/") ?? [];
     return of ? `${take} of ${count(Number(of), "slot")}` : take ? "shared" : "";
 }
 function waitersCell(lock, noun, live) {
-    const peers = peersOf(lock.waiters);
-    if (peers.length === 0) {
+    const hosts = hostsOf(lock.waiters);
+    if (hosts.length === 0) {
         return [h("span", { class: "dim" }, "none")];
     }
-    const at = `at ${list(peers.length > 5 ? [...peers.slice(0, 4), `${peers.length - 4} more peers`] : peers)}`;
+    const where = `on ${list(hosts.length > 5 ? [...hosts.slice(0, 4), `${hosts.length - 4} more machines`] : hosts)}`;
     const longest = live ? `, for up to ${duration(Math.max(...lock.waiters.map((w) => live.age(w.since))))}` : "";
-    return [count(lock.waiters.length + lock.more, noun), h("small", {}, at + longest)];
+    return [count(lock.waiters.length + lock.more, noun), h("small", {}, where + longest)];
 }
 export function badge(tone, text) {
     return h("span", { class: `badge ${tone}` }, text);
