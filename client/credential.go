@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/internal/access/credential"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // access is where a client finds its cluster, and how it proves who it is there.
@@ -27,16 +28,19 @@ type access struct {
 
 	cert, ca []byte               // those of the credential
 	file     *credential.Rereader // It is nil unless the credential can be read again.
+	shared   *env.CredentialFile  // It has the credential in use.
 }
 
-// access applies the environment and the defaults to Addr, TLS and Credential. File is where
-// Credential was read from, or empty.
-func (cfg *Config) access(file string) (a access, err error) {
+// access applies the environment and the defaults to Addr, TLS and Credential. Shared is nil unless
+// the client is one of a command's.
+func (cfg *Config) access(shared *env.CredentialFile) (a access, err error) {
 	var c credential.Credential
+	a.shared = cmp.Or(shared, new(env.CredentialFile))
+	file := a.shared.Path
 	hasTLS := cfg.TLS != conch.TLS{}
 	switch a.addr = cfg.Addr; {
 	case cfg.Credential != "":
-		c, err = credential.Parse(cfg.Credential)
+		c, err = a.inUseOr(func() (credential.Credential, error) { return credential.Parse(cfg.Credential) })
 	case !credential.InEnvironment() || a.addr != "" && (hasTLS || !hasTCP(a.addr)):
 		if a.tls, a.follows = cfg.TLS, a.addr == ""; a.follows {
 			warnOfEmptyVariables()
@@ -44,7 +48,7 @@ func (cfg *Config) access(file string) (a access, err error) {
 		a.addr, err = local.Addr(a.addr)
 		return a, err
 	default:
-		c, err = credential.FromEnvironment()
+		c, err = a.inUseOr(credential.FromEnvironment)
 		file = credential.File()
 		// Container images set the address of a socket for all their programs.
 		if addr := os.Getenv(local.AddrEnv); a.addr == "" && hasTCP(addr) {
@@ -64,6 +68,19 @@ func (cfg *Config) access(file string) (a access, err error) {
 	a.cert, a.ca, a.file = c.Cert, c.CA, credential.NewRereader(file)
 	a.tls.Config, err = c.TLS()
 	return a, err
+}
+
+// inUseOr returns the credential that an earlier client of the command has used, or else the result of read.
+func (a *access) inUseOr(read func() (credential.Credential, error)) (credential.Credential, error) {
+	if text := a.shared.InUse.Load(); text != nil {
+		return credential.Parse(*text)
+	}
+
+	c, err := read()
+	if err == nil {
+		a.shared.InUse.Store(new(c.Encode()))
+	}
+	return c, err
 }
 
 // warnOfEmptyVariables is for a client that uses the default address. An empty variable usually comes from

@@ -25,6 +25,7 @@ import (
 type identity struct {
 	certs    *certs.Source // nil without TLS
 	cert, ca []byte        // those of a credential, in DER; otherwise nil
+	text     string        // the encoded credential, if it has replaced another
 }
 
 func identityOf(c credential.Credential) (*identity, error) {
@@ -33,7 +34,7 @@ func identityOf(c credential.Credential) (*identity, error) {
 		return nil, err
 	}
 	source, err := certs.Open(certs.Settings{Config: config}, nil)
-	return &identity{certs: source, cert: c.Cert, ca: c.CA}, err
+	return &identity{certs: source, cert: c.Cert, ca: c.CA, text: c.Encode()}, err
 }
 
 // name returns whom the certificate of a credential is for.
@@ -67,6 +68,12 @@ func (d *directory) replaceAfter(ctx context.Context, l *link, failure error) (r
 		return false, failure
 	}
 
+	// Only a new CA explains a foreign certificate. Otherwise that is a proxy's, and the old credential may be valid.
+	sameCA := bytes.Equal(next.ca, l.identity.ca)
+	if sameCA && errors.Is(failure, credential.ErrForeign) {
+		return false, failure
+	}
+
 	roll, err := d.trial(ctx, l.target, next)
 	if errors.Is(err, ErrDenied) {
 		return false, withUnusedFile(failure, fmt.Errorf("%s has another credential, which does not work either", d.file.Path()))
@@ -74,7 +81,7 @@ func (d *directory) replaceAfter(ctx context.Context, l *link, failure error) (r
 	if err != nil { // The new credential may be good, so callers must not hear of a refusal.
 		return false, err
 	}
-	if !d.isOwnCluster(roll, bytes.Equal(next.ca, l.identity.ca)) {
+	if !d.isOwnCluster(roll, sameCA) {
 		return false, withUnusedFile(failure, fmt.Errorf("%s may be for another cluster, so restart this program to use it", d.file.Path()))
 	}
 
@@ -109,7 +116,7 @@ func (d *directory) reread(ctx context.Context, old *identity) (*identity, error
 }
 
 // trial asks a peer about its cluster with a new credential. A refusal alone is no reason to give up the
-// old one, because a proxy that restarts and a peer that is behind refuse valid credentials.
+// old one, because a peer that is behind refuses valid credentials.
 func (d *directory) trial(ctx context.Context, at target, next *identity) (*conchv1.Roll, error) {
 	l := d.newLinkAs(next, at, nil)
 	defer l.close()
@@ -134,6 +141,7 @@ func (d *directory) replace(old, next *identity) {
 	if !d.identity.CompareAndSwap(old, next) {
 		return
 	}
+	d.inUse.Store(&next.text)
 	for _, l := range d.shared {
 		l.close()
 	}

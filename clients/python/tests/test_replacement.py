@@ -3,16 +3,17 @@
 import base64
 import os
 import queue
+import ssl
 import subprocess
 import tempfile
 import threading
 
 import pytest
-from peers import LONG, until
+from peers import LONG, program, until
 from test_credentials import Invited, founded
 
 import conch
-from conch._wire import _credential, _link, _replacement
+from conch._wire import _credential, _http, _link, _replacement
 
 each_transport = pytest.mark.transports("frames", "http")
 
@@ -177,6 +178,46 @@ def test_a_new_ca_needs_a_known_cluster(binary, file, connect):
         client.lock("x", LONG).release()
         with unused, pytest.raises(conch.Denied, match="may be for another cluster"):
             unused.lock("x", LONG)
+
+
+def test_a_forked_child_knows_the_cluster(binary, file):
+    code = """
+import conch, os
+client = conch.Conch()
+if os.fork():
+    os._exit(os.waitstatus_to_exitcode(os.wait()[1]))
+print("forked")
+input()
+client.lock("x", 20).release()
+print("locked")
+"""
+    with founded(binary, "a") as cluster:
+        issue(cluster, file, "shop")
+        with program(code) as process:
+            assert process.stdout.readline() == "forked\n"
+            cluster.invite("--revoke-all")
+            issue(cluster, file, "shop")
+            print(file=process.stdin, flush=True)
+            assert process.stdout.readline() == "locked\n"
+
+
+def test_a_proxys_certificate_replaces_nothing(single, file, monkeypatch, name):
+    issue(single, file, name)
+    client, real, shown = conch.Conch(lazy=True), _http.Connection.open, []
+    assert client.addr  # The client has read the file, but has not connected.
+    issue(single, file, name, "--rights", "see")
+
+    async def restarting(*args):
+        if not shown:
+            shown.append(ssl.SSLCertVerificationError("self-signed certificate"))
+            shown[0].verify_code = 18
+            raise shown[0]
+        return await real(*args)
+
+    monkeypatch.setattr(_http.Connection, "open", restarting)
+    with client:
+        client.lock(name, LONG).release()
+    assert shown
 
 
 def test_another_cluster_at_the_address_is_not_used(binary, file, connect, monkeypatch):

@@ -13,7 +13,6 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/rpc/local"
-	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // Client has the flags of commands that ask a running peer.
@@ -63,10 +62,8 @@ func (f *Client) Config(addr string) (cfg client.Config, err error) {
 	}
 	cfg.Addr, cfg.TLS = addr, tlsOf(f.all)
 	if f.credential.given() { // It has addresses of its own.
-		on := env.RealClient()
-		on.CredentialFile = f.credential.file
 		cfg.Credential, err = f.credential.read()
-		return env.On(cfg, on), err
+		return f.credential.forClients().Configure(cfg), err
 	}
 	if cfg.Addr, err = local.Addr(addr); err != nil {
 		return cfg, exit.Usage("%w", err)

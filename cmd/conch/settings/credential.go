@@ -12,6 +12,8 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/access/credential"
+	"github.com/conchlock/conch/internal/access/rights"
+	"github.com/conchlock/conch/internal/cmdjob"
 )
 
 // credentialFlag names the file with the credential of a remote client. No flag takes the credential
@@ -19,6 +21,16 @@ import (
 type credentialFlag struct {
 	file string
 	text string // The file may be a pipe, so only a client reads it again, and only if it is a regular file.
+
+	shared *cmdjob.Credential // nil before the first client
+}
+
+// forClients returns what the clients of the command share.
+func (c *credentialFlag) forClients() *cmdjob.Credential {
+	if c.shared == nil {
+		c.shared = cmdjob.NewCredential(c.file)
+	}
+	return c.shared
 }
 
 func (c *credentialFlag) add(f *pflag.FlagSet) {
@@ -68,6 +80,9 @@ func (c *credentialFlag) environment() []string {
 	}
 	return []string{credential.FileEnv + "=" + path, credential.Env + "="}
 }
+
+// Rights returns the rights of the command's clients, or nil unless they have a limited credential.
+func (f *Client) Rights() *rights.Rights { return f.credential.shared.Rights() }
 
 // Refusal returns the error with which the cluster refuses the credential now, or nil. It explains
 // the loss of a lock, whose own cause only says that the lease was not renewed.

@@ -51,8 +51,18 @@ func (p *pinned) inviteFor(name string, locks ...string) string {
 
 // clientVia returns a client that makes its connections with dial.
 func (p *pinned) clientVia(dial func(ctx context.Context, network, addr string) (net.Conn, error)) *client.Client {
+	on := p.network()
+	on.Dial = dial
+	return p.clientOn(on)
+}
+
+func (p *pinned) network() env.Client {
 	lookup := func(context.Context, string) ([]string, error) { return nil, errors.New("no such host") }
-	c := sure(client.New(env.On(client.Config{}, env.Client{Clock: p.world.Now, Dial: dial, Lookup: lookup})))(p.t)
+	return env.Client{Clock: p.world.Now, Dial: p.dial, Lookup: lookup}
+}
+
+func (p *pinned) clientOn(on env.Client) *client.Client {
+	c := sure(client.New(env.On(client.Config{}, on)))(p.t)
 	p.t.Cleanup(func() { _ = c.Close() })
 	return c
 }
@@ -303,5 +313,67 @@ func TestReplacedCredentialWhoseTrialGetsNoAnswer(t *testing.T) {
 			t.Errorf("the call has ended with %v", err)
 		}
 		sure(c.Look(t.Context(), ""))(t)
+	})
+}
+
+func TestReplacedCredentialIsNotForAProxysCertificate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, proxy := newPinned(t).start("a"), newPinned(t).start("a")
+		file := newCredentialFile(t, p.invite("shop"))
+		var hasRoutes atomic.Bool
+		c := p.clientVia(func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if !hasRoutes.Swap(true) {
+				return proxy.dial(ctx, network, addr)
+			}
+			return p.dial(ctx, network, addr)
+		})
+
+		file.write(p.inviteFor("shop", "shop/*"))
+		if _, err := c.Look(t.Context(), ""); !errors.Is(err, credential.ErrForeign) {
+			t.Errorf("at the proxy, the client gets %v", err)
+		}
+		sure(c.Mutex("payroll").Lock(t.Context()))(t)
+	})
+}
+
+func TestReplacedCredentialLetsAnIdleClientClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPinned(t).start("a")
+		old, next := p.invite("shop"), p.invite("shop")
+		file := newCredentialFile(t, old)
+		time.Sleep(2 * pinnedTTL) // The revocation needs no wait.
+		c := p.client(client.Config{})
+		if err := sure(c.Mutex("x").Lock(t.Context()))(t).Unlock(); err != nil {
+			t.Fatal(err)
+		}
+
+		file.write(next)
+		p.revoke(old)
+		synctest.Wait()
+		if err := c.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// A command makes further clients, for example to explain why it has lost a lock.
+func TestReplacedCredentialInTheNextClientOfACommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPinned(t).start("a")
+		file := newCredentialFile(t, p.invite("shop"))
+		on := p.network()
+		on.CredentialFile = new(env.CredentialFile)
+		first := p.clientOn(on)
+		sure(first.Look(t.Context(), ""))(t)
+
+		sure(p.peers["a"].RevokeAll(t.Context(), tester()))(t)
+		file.write(p.invite("shop"))
+		sure(first.Look(t.Context(), ""))(t)
+		sure(p.clientOn(on).Look(t.Context(), ""))(t)
+
+		file.write(p.invite("ops"))
+		p.revoke("shop")
+		synctest.Wait()
+		refusedAtOnce(t, p.clientOn(on), "is for ops, not for shop")
 	})
 }

@@ -8,6 +8,7 @@ package env
 import (
 	"context"
 	"net"
+	"sync/atomic"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/sys/clock"
@@ -22,8 +23,17 @@ type Client struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Lookup returns the IP addresses of a host name.
 	Lookup func(ctx context.Context, host string) ([]string, error)
-	// CredentialFile is the file from which the command has read Config.Credential, or empty.
-	CredentialFile string
+	// CredentialFile is nil unless the client is one of the command's.
+	CredentialFile *CredentialFile
+}
+
+// CredentialFile is shared by the clients that a command makes one after another. Each begins with the
+// credential that the previous one has used, so a later client cannot take another name from the file.
+type CredentialFile struct {
+	// Path is the file from which the command has read Config.Credential, or empty.
+	Path string
+	// InUse is the encoded credential. It is nil before the first client.
+	InUse atomic.Pointer[string]
 }
 
 // RealClient returns the machine's clock and network.

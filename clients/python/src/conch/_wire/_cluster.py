@@ -185,7 +185,7 @@ class Cluster:
     async def connect(self, link: Link) -> None:
         """Make the first connection of a link. After a refusal, try the credential's file."""
         if self._replacement:
-            await self._replacement.connect(link, self._known.id if self._known else 0)
+            await self._replacement.connect(link)
         else:
             await link.upgrade()
 
@@ -199,6 +199,8 @@ class Cluster:
             raise NoPeer(f"the peer at {member.addr} is not ready, and may be of another cluster")
         if not known or member.has_majority:
             self._known = member
+            if self._credentials and member.id:
+                self._credentials.cluster_id = member.id
 
     def confirm(self, link: Link) -> None:
         """Ask a peer that has a majority about its cluster, if no such peer has described that.

@@ -16,7 +16,7 @@ from .._errors import ConchError, Denied
 from .._thread._green import start_thread
 from .._thread._loop import resolve
 from ._address import read_text
-from ._credential import Refused, name_in, parse
+from ._credential import Foreign, Refused, name_in, parse
 from ._http import Target
 from ._link import Link
 from ._tls import Credential, Credentials
@@ -35,8 +35,8 @@ class Replacement:
         self._credentials, self._file = credentials, credentials.file
         self._reading: asyncio.Future[str | _Unusable] | None = None
 
-    async def connect(self, link: Link, cluster_id: int) -> None:
-        """Upgrade a link. The ID of the cluster is 0 if the client has not reached a peer yet."""
+    async def connect(self, link: Link) -> None:
+        """Upgrade a link. A refusal says why the file was of no use."""
         while not link.is_accepted:
             used = self._credentials.credential
             assert used
@@ -45,14 +45,14 @@ class Replacement:
                 link.is_accepted = True
             except Refused as refusal:
                 try:
-                    await self._replace(used, link.target, cluster_id)
+                    await self._replace(used, link.target, refusal)
                 except _Unusable as why:
                     text = f"{refusal}. The client has read its file again: {why}"
                     raise type(refusal)(text) from None
                 if self._credentials.credential is used:
                     raise
 
-    async def _replace(self, old: Credential, target: Target, cluster_id: int) -> None:
+    async def _replace(self, old: Credential, target: Target, refusal: Refused) -> None:
         """Change to the credential in the file, unless that is the old one."""
         if self._credentials.credential is not old:  # Another attempt has replaced it.
             return
@@ -67,7 +67,12 @@ class Replacement:
                 "so restart this program to use it"
             )
 
-        # The ID of a cluster outlasts a change of its CA.
+        # Only a new CA explains a foreign certificate. Otherwise that is a proxy's.
+        if isinstance(refusal, Foreign) and new.ca == old.ca:
+            return
+
+        # The ID outlasts a change of the CA. It is 0 if the client has not reached a peer yet.
+        cluster_id = self._credentials.cluster_id
         found_id = await self._trial(new, target)
         is_own_cluster = found_id == cluster_id if cluster_id else new.ca == old.ca
         if not is_own_cluster:

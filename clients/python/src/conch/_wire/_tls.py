@@ -63,6 +63,7 @@ class Credentials:
     def __init__(self, tls: TLS | ssl.SSLContext):
         self.credential: Credential | None = None  # The context is that of this credential.
         self.file = ""  # The credential can be read again from this path.
+        self.cluster_id = 0  # that of the latest peer; a forked child inherits it
         self._files: tuple[Path, ...] = ()
         self._contents: list[bytes] = []
         self._names = Names()
