@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/access/rights"
 	"github.com/conchlock/conch/internal/jobs/runners"
 	"github.com/conchlock/conch/view"
 )
@@ -26,8 +27,8 @@ type viewOptions struct {
 	local settings.Client
 	watch bool
 	json  bool
-	lock  string                                                         // the argument; empty: all locks
-	write func(w io.Writer, v *view.View, lock string, jobs ...view.Job) // of conch locks and conch why
+	lock  string                                                                             // the argument; empty: all locks
+	write func(w io.Writer, v *view.View, lock string, may *rights.Rights, jobs ...view.Job) // of conch locks and conch why
 }
 
 func (o *viewOptions) add(cmd *cobra.Command) {
@@ -52,7 +53,7 @@ func Locks() *cobra.Command {
 	return cmd
 }
 
-func writeLocks(w io.Writer, v *view.View, _ string, _ ...view.Job) {
+func writeLocks(w io.Writer, v *view.View, _ string, _ *rights.Rights, _ ...view.Job) {
 	show.Locks(w, v)
 	show.Silent(w, v)
 }
@@ -176,8 +177,9 @@ func (o *viewOptions) complete(ctx context.Context, c *client.Client, v *view.Vi
 }
 
 func (o *viewOptions) print(out io.Writer, seen sight, crontabs runners.Crontabs) {
-	o.write(out, seen.View, o.lock, seen.jobs()...)
-	show.WhyJob(out, cmp.Or(seen.Jobs, new(view.Jobs)), crontabs)
+	may := o.local.Rights()
+	o.write(out, seen.View, o.lock, may, seen.jobs()...)
+	show.WhyJob(out, cmp.Or(seen.Jobs, new(view.Jobs)), crontabs, may)
 }
 
 // encode prints JSON, in one line if more will follow.

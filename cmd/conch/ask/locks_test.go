@@ -65,7 +65,7 @@ waiting, in this order as far as is known:
 		"other": "other is not held, as far as is known\n",
 	} {
 		var out bytes.Buffer
-		show.Why(&out, conchtest.View(), name)
+		show.Why(&out, conchtest.View(), name, nil)
 		if got := out.String(); got != want+"no answer from d, for 3m: connection refused\n" {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
@@ -78,7 +78,7 @@ func TestIncompleteView(t *testing.T) {
 	v := conchtest.View()
 	v.Incomplete = "no answer from b, d"
 	var out bytes.Buffer
-	show.Why(&out, v, "other")
+	show.Why(&out, v, "other", nil)
 	show.Locks(&out, v)
 	show.Locks(&out, &view.View{Incomplete: v.Incomplete})
 	if err := new(viewOptions).leader(&out, view.Holder{Silent: true}); err != nil {

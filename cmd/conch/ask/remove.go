@@ -13,7 +13,9 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/access/credential"
+	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/sys/statedir"
 	"github.com/conchlock/conch/view"
 )
 
@@ -68,14 +70,28 @@ func (o *ownerOptions) owning(run func(*cobra.Command, *client.Client) error) fu
 		if _, err = exit.Within(cmd.Context(), c.Invitations); err == nil {
 			err = run(cmd, c)
 		}
-		if errors.Is(err, client.ErrNoPeer) && !errors.Is(err, client.ErrTooMany) && !errors.Is(err, conch.ErrUndecided) && credential.InEnvironment() {
-			err = fmt.Errorf("%w. A credential is not enough for %s: run it on a member", err, cmd.CommandPath())
+		isAbsent := errors.Is(err, client.ErrNoPeer) && !errors.Is(err, client.ErrTooMany) && !errors.Is(err, conch.ErrUndecided)
+		if isAbsent && credential.InEnvironment() {
+			err = needsMember(cmd, addr, err)
 		}
 		if err != nil {
 			return changeFailed(cmd, c, err)
 		}
 		return nil
 	}
+}
+
+// needsMember explains to a user with a credential that no peer answers at a socket. Unless this machine
+// has a peer's state, it leaves out the usual advice, which would be to start a second cluster.
+func needsMember(cmd *cobra.Command, addr string, absent error) error {
+	if dir := local.DirOf(addr); dir != "" {
+		found, err := statedir.Seen(dir)
+		if err == nil && found.State != statedir.New && found.State != statedir.Removed {
+			return fmt.Errorf("%w. A credential is not enough for %s: run it on a member", absent, cmd.CommandPath())
+		}
+	}
+	return fault.Errorf(client.ErrNoPeer, "a credential is not enough for %s: run it on a member of the cluster, as root or as the peer's user. "+
+		"No peer answers on this machine, at %s", cmd.CommandPath(), addr)
 }
 
 // Remove returns conch remove.

@@ -25,8 +25,8 @@ func TestScreen(t *testing.T) {
 		s := &screen{out: &out, terminal: terminal}
 		for _, v := range []*view.View{seen(1, 0, "a"), seen(1, time.Minute), seen(2, time.Minute)} {
 			var key, text strings.Builder
-			show.Why(&key, still(v), "x")
-			show.Why(&text, v, "x")
+			show.Why(&key, still(v), "x", nil)
+			show.Why(&text, v, "x", nil)
 			s.show(key.String(), text.String())
 		}
 		if n := strings.Count(out.String(), "  token  "); !terminal && n != 2 || terminal && (n != 3 || strings.Count(out.String(), "\x1b[H") != 3) {

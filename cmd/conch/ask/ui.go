@@ -3,9 +3,11 @@ package ask
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/playground"
 	"github.com/conchlock/conch/cmd/conch/settings"
+	"github.com/conchlock/conch/internal/access/rights"
 	"github.com/conchlock/conch/internal/server/page/live"
 )
 
@@ -41,7 +43,7 @@ func UI() *cobra.Command {
 			if len(args) > 0 {
 				lock = args[0]
 			}
-			peers := []live.Source{c}
+			peers := []live.Source{pageSource{c, &local}}
 			for _, addr := range also {
 				other, err := local.DialAt("--also", addr)
 				if err != nil {
@@ -58,3 +60,12 @@ func UI() *cobra.Command {
 	cmd.Flags().StringArrayVar(&also, "also", nil, "address of another peer to ask, as for --addr; repeat it for more")
 	return cmd
 }
+
+// pageSource lets the page fit its advice to the rights of the client's credential.
+type pageSource struct {
+	*client.Client
+	flags *settings.Client
+}
+
+// Rights implements rights.Limited.
+func (s pageSource) Rights() *rights.Rights { return s.flags.Rights() }

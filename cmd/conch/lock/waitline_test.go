@@ -32,7 +32,7 @@ func TestOneSentenceForEveryWait(t *testing.T) {
 	for _, v.Blocked = range []string{"", "no majority: c and d are down"} {
 		for _, listed := range v.Locks {
 			var why strings.Builder
-			show.Why(&why, v, listed.Name)
+			show.Why(&why, v, listed.Name, nil)
 			l := v.Lock(listed.Name)
 			_, reason, _ := strings.Cut(waitingFor(l.Name, 0, &l, conchtest.Noon()), ": ")
 			if !strings.Contains(why.String(), reason+"\n") || !strings.Contains(reason, v.Blocked) {

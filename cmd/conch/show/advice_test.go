@@ -55,7 +55,7 @@ func TestRemediesOfOneJob(t *testing.T) {
     cd /srv && conch cron shop /etc/tab --rerun shop/backup`,
 		`shop/sync failed on web2 at 03:00 CET: "FATAL: no such table"`,
 	}
-	r := RemarksOn(shop(), nil, func(job string) bool { return job == "shop/backup" })
+	r := RemarksOn(shop(), nil, nil, func(job string) bool { return job == "shop/backup" })
 	if !slices.Equal(r.Alarms, want) || r.Pointer != "To see what to do: conch jobs shop/sync" {
 		t.Errorf("got %+v", r)
 	}
@@ -65,7 +65,7 @@ func TestRunsAreInTheZoneOfTheCrontab(t *testing.T) {
 	t.Parallel()
 	list := shop()
 	var table strings.Builder
-	err := History(&table, &view.History{At: list.At, Job: &list.Jobs[1], Runs: []view.Entry{{Run: *list.Jobs[1].Success}}}, nil)
+	err := History(&table, &view.History{At: list.At, Job: &list.Jobs[1], Runs: []view.Entry{{Run: *list.Jobs[1].Success}}}, nil, nil)
 	if err != nil || !strings.Contains(table.String(), "2027-01-08 03:00:00 CET") {
 		t.Errorf("%v\n%s", err, &table)
 	}
@@ -98,7 +98,7 @@ func TestVersionsOfRunners(t *testing.T) {
 		l.Name, l.Note = "shop/crontab", note
 		v := &view.View{At: now, Locks: []view.Lock{l}}
 		var got strings.Builder
-		Why(&got, v, l.Name)
+		Why(&got, v, l.Name, nil)
 		Locks(&got, v)
 		text := got.String()
 		if !strings.Contains(text, want) || strings.Contains(text, "version old") || strings.Contains(text, "queued") || strings.Contains(text, "{") {
@@ -114,8 +114,8 @@ func TestConsoleAdvisesNoForce(t *testing.T) {
 	v := &view.View{At: now, Locks: []view.Lock{{Name: "report", Holder: holder, Waiters: []view.Waiter{{Peer: "c", Since: now}}}}}
 
 	var command, advice, console strings.Builder
-	Why(&command, v, "report")
-	NextStep(&advice, v.Locks[0], nil, now)
+	Why(&command, v, "report", nil)
+	NextStep(&advice, v.Locks[0], nil, nil, now)
 	WhyInConsole(&console, v, "report")
 
 	before, after, advised := strings.Cut(command.String(), advice.String())

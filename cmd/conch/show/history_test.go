@@ -17,7 +17,7 @@ func TestHistoryPrintsEachCauseOnce(t *testing.T) {
 	}
 
 	var out strings.Builder
-	if err := History(&out, h, nil); err != nil {
+	if err := History(&out, h, nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]int{

@@ -17,7 +17,7 @@ func TestReservedLock(t *testing.T) {
 	var got strings.Builder
 	Locks(&got, v)
 	for _, l := range v.Locks {
-		Why(&got, v, l.Name)
+		Why(&got, v, l.Name, nil)
 		fmt.Fprintln(&got, l.Explain(now))
 	}
 	const want = `LOCK    THROUGH PEER  FOR  LEASE  TOKEN  WAITING  BY

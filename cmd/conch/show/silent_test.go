@@ -14,7 +14,7 @@ func TestDeadSparesAreNotListed(t *testing.T) {
 		true:  "x is not held\n",
 	} {
 		var out strings.Builder
-		Why(&out, &view.View{At: time.Unix(3, 0), Silent: []view.Silent{{Peer: "d", Reason: "refused", Since: time.Unix(0, 0), Dead: dead}}}, "x")
+		Why(&out, &view.View{At: time.Unix(3, 0), Silent: []view.Silent{{Peer: "d", Reason: "refused", Since: time.Unix(0, 0), Dead: dead}}}, "x", nil)
 		if out.String() != want {
 			t.Errorf("got %q, want %q", out.String(), want)
 		}

@@ -39,5 +39,10 @@ func ForceUnlock(lock string, token uint64, reason string) string {
 	if token != 0 {
 		number = strconv.FormatUint(token, 10)
 	}
-	return "conch unlock " + LockForShell(lock) + " --force --token " + number + " --reason " + ForShell(reason)
+	return unlockCommand + LockForShell(lock) + " --force --token " + number + " --reason " + ForShell(reason)
 }
+
+const unlockCommand = "conch unlock "
+
+// IsForceUnlock reports whether a command is from ForceUnlock.
+func IsForceUnlock(command string) bool { return strings.HasPrefix(command, unlockCommand) }

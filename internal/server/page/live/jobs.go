@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/conchlock/conch/internal/access/rights"
 	"github.com/conchlock/conch/internal/jobs/runners"
 	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/view"
@@ -26,8 +27,9 @@ type Digest struct {
 	RunningOn   string `json:"running_on,omitempty"`
 }
 
-func digest(j view.Job, crontabs runners.Crontabs, now time.Time) Digest {
+func digest(j view.Job, crontabs runners.Crontabs, may *rights.Rights, now time.Time) Digest {
 	d := Digest{Advice: crontabs.Advice(&j, now), Next: j.NextRun(), NoRun: !j.HasRun()}
+	d.Steps = may.Advise(j.Name, d.Steps...)
 	if local := j.In(now); local.Location() != now.Location() {
 		now, d.Zone = local, local.Location().String()
 	}
@@ -64,8 +66,9 @@ func jobsOf(s Source) question {
 			list = view.Jobs{Incomplete: err.Error()}
 		}
 		n := News{Jobs: &list, Crontabs: runners.Find(ctx, s.Look, list.Jobs).Describe(list.Jobs), Digests: make(map[string]Digest, len(list.Jobs))}
+		may := rights.Of(s)
 		for _, j := range list.Jobs {
-			d := digest(j, nil, list.At.Local())
+			d := digest(j, nil, may, list.At.Local())
 			// All lines of a crontab have the same advice, so the list keeps only the command for a rerun.
 			// A dead run also keeps the command that ends the wait.
 			if rerun := j.RerunLine("To run it again"); j.Unknown == nil && slices.Contains(d.Steps, rerun) {
@@ -85,14 +88,22 @@ func historyOf(s Source, job string) question {
 		}
 		n := News{History: &history}
 		if j := history.Job; j != nil {
-			d := digest(*j, runners.Find(ctx, s.Look, []view.Job{*j}), history.At.Local())
+			d := digest(*j, runners.Find(ctx, s.Look, []view.Job{*j}), rights.Of(s), history.At.Local())
 			if j.State != view.JobPaused && j.State != view.JobRetired { // Nothing starts such a job.
-				d.Steps = append(d.Steps, j.StopEverywhere())
+				d.Steps = append(d.Steps, stopStep(*j, rights.Of(s)))
 			}
 			n.Digests = map[string]Digest{j.Name: d}
 		}
 		return n, err == nil
 	}
+}
+
+// stopStep is Job.StopEverywhere, with only the pause for a reader who may not end the job's open run.
+func stopStep(j view.Job, may *rights.Rights) view.Action {
+	if !may.Allow(rights.End, j.Name) {
+		j.Running, j.Unknown = nil, nil
+	}
+	return j.StopEverywhere()
 }
 
 // poll repeats a question until the context ends: the longer the answer takes, the less often. A source
