@@ -55,13 +55,17 @@ def recycling(stage):
 
 
 def _recycle(stage, replica):
-    began = time.clock_gettime(time.CLOCK_BOOTTIME)
+    began, old = time.clock_gettime(time.CLOCK_BOOTTIME), replica.children()
 
     def is_new():
         status, started = replica.request("GET", "/started")
         return status == 200 and float(started) > began
 
     stage.until(is_new, "a new worker answers")
+
+    # uvicorn can take five seconds to notice the end of a worker, and delays signals meanwhile.
+    workers = stage.service.workers
+    stage.until(lambda: len(replica.children() - old) >= workers, "all workers are replaced")
 
 
 def the_last_stop(stage):

@@ -25,6 +25,11 @@ class Fault(AssertionError):
     """The service has done something wrong. Any other exception means that the test has."""
 
 
+def _children(parent):
+    found = subprocess.run(["pgrep", "--parent", str(parent)], capture_output=True)
+    return set(map(int, found.stdout.split()))
+
+
 class Container:
     def __init__(self, name, process, port):
         self.name, self.process, self.port = name, process, port
@@ -32,9 +37,14 @@ class Container:
 
     def signal(self, number):
         """Send a signal to process 1."""
-        line = ["pgrep", "--parent", str(self.process.pid)]
-        first = until(lambda: subprocess.run(line, capture_output=True).stdout)
-        os.kill(int(first), number)
+        os.kill(self._first_process(), number)
+
+    def children(self):
+        """Return the IDs of the children of process 1."""
+        return _children(self._first_process())
+
+    def _first_process(self):
+        return until(lambda: _children(self.process.pid)).pop()
 
     def send(self, method, path):
         """Send a request, and return its connection."""
@@ -55,9 +65,9 @@ class Container:
 class Stage:
     """Runs a service in a directory that has its files. Every wait lets the judge read the log."""
 
-    def __init__(self, cluster, directory, lock, command, period=None):
-        self.cluster, self.dir, self.lock, self._command = cluster, directory, lock, command
-        self.judge, self.entries, self.containers = Judge(period), [], []
+    def __init__(self, cluster, directory, service):
+        self.cluster, self.dir, self.service, self.lock = cluster, directory, service, service.lock
+        self.judge, self.entries, self.containers = Judge(service.period), [], []
         (directory / "bin").mkdir()
         (directory / "bin/conch").symlink_to(cluster.binary)
         self._log = open(directory / "log", "ab", buffering=0)
@@ -114,7 +124,7 @@ class Stage:
         as_root = ["--map-root-user"] if os.geteuid() else []
         with socket.create_server(("127.0.0.1", 0), backlog=256) as listener:
             fd, port = listener.fileno(), listener.getsockname()[1]
-            line = [*CONTAINER, *as_root, *self._command.format(fd=fd).split()]
+            line = [*CONTAINER, *as_root, *self.service.command.format(fd=fd).split()]
             process = subprocess.Popen(line, cwd=self.dir, env=env, pass_fds=[fd])
         self.containers.append(Container(name, process, port))
         return self.containers[-1]

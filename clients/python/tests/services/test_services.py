@@ -19,13 +19,14 @@ class Service(NamedTuple):
     command: str
     events: list
     period: int = 0
+    workers: int = 1
 
 
 GUNICORN = "python -m gunicorn --bind=fd://{fd} --workers=1"
 UVICORN = "python -m uvicorn --fd={fd} --no-access-log"
 
 
-def leading(lock, command):
+def leading(lock, command, workers=1):
     events = [
         leader.term_during_a_job,
         leader.hup_during_a_job,
@@ -34,7 +35,7 @@ def leading(lock, command):
         leader.recycling,
         leader.the_last_stop,
     ]
-    return Service(lock, command, events, files.PERIOD)
+    return Service(lock, command, events, files.PERIOD, workers)
 
 
 def charging(command, *own_events):
@@ -82,7 +83,7 @@ LEADERS = {
     ),
     # uvicorn replaces workers only if it has several.
     "uvicorn": leading(
-        "reminders", f"{UVICORN} --workers=2 --limit-max-requests=5 --factory shop.api:plain"
+        "reminders", f"{UVICORN} --workers=2 --limit-max-requests=5 --factory shop.api:plain", 2
     ),
 }
 REQUESTS = {
@@ -103,7 +104,12 @@ WITHDRAWN = {
         "have no run",
     ),
     "no-handler": (withdrawn.HOOK, LEADERS["uvicorn-worker"], leader.term_during_a_job, "cut off"),
-    "job-first": (withdrawn.ASYNC_LEADER, LEADERS["uvicorn"], leader.recycling, "two runs"),
+    "job-first": (
+        withdrawn.ASYNC_LEADER,
+        LEADERS["uvicorn"],
+        leader.two_forced_unlocks,
+        "two runs",
+    ),
     "dependency-cancelled": (
         withdrawn.DEPENDENCY,
         REQUESTS["fastapi"],
@@ -140,7 +146,7 @@ def play(binary, tmp_path):
 
         # The TTL is so long that a lock which is left behind cannot pass for a released one.
         with running(binary, "a", "--ttl", "30s", make=Local) as cluster:
-            stage = Stage(cluster, directory, service.lock, service.command, service.period)
+            stage = Stage(cluster, directory, service)
             with contextlib.closing(stage):
                 for event in events:
                     print("The next event:", event.__name__, flush=True)
