@@ -170,7 +170,7 @@ func TestReservation(t *testing.T) {
 	o.wait(`/reserved\s*<b id=markup>release 17\s+for \d+s, 29m left/.test(document.querySelector("#locks").innerText)`)
 	o.wait(`document.querySelectorAll(".holders li").length == 1`)
 	o.hold("web2", "lock", "deploy", "the migration", "--owner", "build-17")
-	o.says("#locks", "the migration at web2")
+	o.says("#locks", "the migration on "+thisMachine(t)+" through peer web2")
 	o.says("#locks", "release 17")
 	o.hold("web2", "lock", "import", "the importer", "--once", "today", "--lease", "5m")
 	o.shell("echo failed | conch hold billing --once today; conch acquire billing --for 1h --owner maintenance")
@@ -186,9 +186,9 @@ func TestPeersFail(t *testing.T) {
 	t.Parallel()
 	const suffix = "-billing-worker-eu-central-1-production-7f9c4d"
 	o := operateWith(t, suffix)
-	row := func(peer, pattern string) {
+	row := func(peer, pattern, running string) {
 		t.Helper()
-		o.wait(fmt.Sprintf(`[...document.querySelectorAll("#members tbody tr")].some(r => /^%s\s+voter\s+%s\s+%s$/s.test(r.innerText))`, peer+suffix, pattern, o.addrs[peer]))
+		o.wait(fmt.Sprintf(`[...document.querySelectorAll("#members tbody tr")].some(r => /^%s\s+voter\s+%s\s+%s\s+%s$/s.test(r.innerText))`, peer+suffix, pattern, o.addrs[peer], running))
 	}
 	pictures := func(name string) {
 		t.Helper()
@@ -201,13 +201,13 @@ func TestPeersFail(t *testing.T) {
 	o.hold("a", "lock", "billing", "")
 	o.says("#why", "Held by the biller on "+thisMachine(t)+" for ")
 	o.says("#why", ", through peer b"+suffix)
-	row("a", `up\s*for \w+\s+this peer`)
+	row("a", `up\s*for \w+\s+this peer`, release.Number)
 
 	if err := o.c.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	o.wait(`document.title.startsWith("Voter c")`)
-	row("c", `down\s*for .*refused`)
+	row("c", `down\s*for .*refused`, "unknown")
 	o.says("#members tbody tr", "c"+suffix) // Trouble comes first.
 	pictures("dead-voter")
 
@@ -218,7 +218,7 @@ func TestPeersFail(t *testing.T) {
 	o.says("#why", fmt.Sprintf("Cannot tell whether billing is held: no answer from b%s, c%[1]s.", suffix))
 	o.says("#why", fmt.Sprintf("No majority: b%s and c%[1]s are down.", suffix))
 	o.says("#locks", "Locks may be held that are not shown")
-	row("a", `up.*not ready`)
+	row("a", `up.*not ready`, release.Number)
 	o.says("#members", "It may be cut off")
 	o.wait(`!/[Nn]obody|No lock is|dead/.test(document.body.innerText)`)
 	pictures("cut-off")
@@ -260,7 +260,7 @@ func TestManyLocks(t *testing.T) {
 		}
 		return answer
 	}
-	session := call("Open", `{"ttl": "600s"}`).Session
+	session := call("Open", `{"ttl": "600s", "host": "<b id=markup>pod-7"}`).Session
 	for i := range 500 {
 		call("Acquire", fmt.Sprintf(`{"session": %q, "requestId": "%d", "lock": "tenant-%03[2]d", "label": "the importer"}`, session, i))
 	}
@@ -269,11 +269,12 @@ func TestManyLocks(t *testing.T) {
 	o.picture("many.png")
 	o.click("#locks .more")
 	o.wait(`document.querySelectorAll("#locks tbody tr").length == 500`)
-	o.do(chromedp.SendKeys(chromedp.CSS("#filter"), "importer t-49"))
+	o.do(chromedp.SendKeys(chromedp.CSS("#filter"), "importer pod-7 t-49"))
 	o.says("#locks h2", "10 of 500")
 	o.click(`[data-lock=tenant-499]`)
 	o.says("#lock", "Lock tenant-499\n")
-	o.says("#why", "Held by the importer on "+thisMachine(t))
+	o.says("#why", "Held by the importer on <b id=markup>pod-7 for ")
+	o.says("#locks", "the importer on <b id=markup>pod-7 through peer b")
 	o.narrow("many-390-dark.png")
 	call("Close", fmt.Sprintf(`{"session": %q}`, session))
 	o.says("#locks", "No lock is held or waited for.")
