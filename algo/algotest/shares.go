@@ -70,7 +70,7 @@ func (s Suite) timedAdmissions(t *testing.T) {
 			r.Shares, r.Roomy, r.Admitted = true, true, &admitted
 			r.Peers, r.Load.Hot, r.Load.Idle, r.Load.Period = max(r.Peers, 4), 50, 0, 0 // so that several wait at a time
 			return r
-		}, [...]uint64{Quick: 2, Brief: 40, Usual: 100, Deep: 30_000}[s.Effort])
+		}, [...]uint64{Quick: 5, Brief: 40, Usual: 100, Deep: 30_000}[s.Effort])
 		if t.Logf("%s: %d sharers were admitted", what, admitted); admitted == 0 {
 			t.Errorf("%s: no run has admitted a sharer", what)
 		}

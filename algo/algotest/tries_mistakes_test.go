@@ -51,4 +51,11 @@ var tryMistakes = []mistake{
 		new:  "",
 		by:   "keeps",
 	},
+	{
+		what: "y8 a voter that has stopped records the sender of a STAY",
+		in:   "relay/internal/voter/Voter.receiveStay",
+		old:  "case v.site.Stopped:",
+		new:  "case false:",
+		by:   "script shares",
+	},
 }

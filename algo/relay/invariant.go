@@ -53,10 +53,10 @@ func (s *snapshot) check() (err error) {
 			err = cmp.Or(err, checkCounted(p, s.at(v)))
 		}
 		for h := range p.lock.holder.View().Carried() {
-			err = cmp.Or(err, s.checkCarried(p, h))
+			err = cmp.Or(err, s.checkCarried(p, h), s.checkSealed(p, h.Ticket().Number, h.Deadline()))
 		}
 		for h := range p.lock.holder.View().Stays() {
-			err = cmp.Or(err, s.checkStay(p, h))
+			err = cmp.Or(err, s.checkStay(p, h), s.checkSealed(p, h.Number, h.Deadline))
 		}
 	}
 	for i := range s.messages {
@@ -157,6 +157,28 @@ func (s *snapshot) checkStay(p observed, h holder.Stay) error {
 	return nil
 }
 
+// checkSealed checks that a voter lists a sharer only if the candidate that counts its vote knows that
+// sharer, too. Otherwise the voter would let it stay beside the winner (rule 31).
+func (s *snapshot) checkSealed(p observed, number algo.Token, deadline algo.Instant) error {
+	if deadline <= p.now {
+		return nil
+	}
+
+	for _, k := range s.voters {
+		v := s.at(k)
+		if v.lock == nil || v.lock.voter.View().Sharers().Find(number) == nil {
+			continue
+		}
+		for i := range s.peers {
+			c := s.at(i)
+			if c.countsVoteOf(v) && !c.lock.holder.View().HasHeardOf(number) {
+				return fmt.Errorf("I6: %s lists sharer %d, and its VOTE for %s has not named it", v.site.Self, number, c.site.Self)
+			}
+		}
+	}
+	return nil
+}
+
 // checkCarried checks that a carried hold of the whole lock is the last of its term (I7), and
 // that the voters keep the promises that its carrier counts (I1, I6).
 func (s *snapshot) checkCarried(p observed, h holder.Carried) error {
@@ -239,8 +261,5 @@ func (s *snapshot) checkEnd(f *algo.InFlight) error {
 
 // counts reports whether candidate p counts the vote of v that a YIELD gives back.
 func counts(p, v observed, m msg.Yield) bool {
-	if !p.asks(m.Term) || !p.countsOn(v) || v.lock == nil || v.lock.voter.View().Vote().Ballot != m.Ballot {
-		return false
-	}
-	return p.lock.holder.View().VoteUntil(p.site.Index(v.site.Self)) > p.now
+	return p.asks(m.Term) && p.countsVoteOf(v) && v.lock.voter.View().Vote().Ballot == m.Ballot
 }

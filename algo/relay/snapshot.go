@@ -154,6 +154,16 @@ func (p observed) excused(t algo.Ticket) bool {
 // asks reports whether the term is this peer's open request, and can still win.
 func (p observed) asks(term msg.Term) bool { return p.lock != nil && p.lock.holder.View().Asks(term) }
 
+// countsVoteOf reports whether this peer's open request can still win, and counts the present vote of v.
+func (p observed) countsVoteOf(v observed) bool {
+	if p.lock == nil || v.lock == nil || !p.countsOn(v) {
+		return false
+	}
+	h := p.lock.holder.View()
+	term := v.lock.voter.View().Vote().Term
+	return !term.IsZero() && h.Asks(term) && h.VoteUntil(p.site.Index(v.site.Self)) > p.now
+}
+
 // stays reports whether a hold of this peer shares the lock and has time left.
 func (p observed) stays(number algo.Token) bool {
 	if p.lock == nil {

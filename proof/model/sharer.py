@@ -115,7 +115,8 @@ def receive_stay(v: Voter, h: Hold, t: Term) -> None:
 @step
 def record_stay(v: Voter, h: Hold) -> None:
     """Rule 33: a voter that abstains records a sharer that asks, and does not answer."""
-    require(h.shares and World.now < v.abstains)
+    require(h.shares)
+    require(World.now < v.abstains, "rule 54: a voter that has stopped records no STAY")
     v.known[h] = World.now + World.ttl
 
 

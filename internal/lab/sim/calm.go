@@ -52,6 +52,7 @@ func (c *Calm) Bound(peers int, ttl algo.Duration) algo.Duration {
 
 // play plays the act. Stats, if not nil, is told the longest wait.
 func (c *Calm) play(n *Network, stats *Stats) {
+	n.replaceStopped()
 	n.repeat(Adopt.is)
 	d := newDriver(n, rand.New(rand.NewPCG(c.Seed, 2)), c.Delay, c.Load)
 	d.limit, d.tickets = c.limit, c.tickets

@@ -13,6 +13,7 @@ const faultSlots = 64
 type fault struct {
 	kind  Faults        // 0: the slot is free
 	on    bool          // it has begun
+	parts bool          // Stops: the peer has stopped, and is replaced when the fault begins
 	links links         // Delays, Cuts, OneWay, Swizzles, Bridges, Joins
 	lose  bool          // when it ends, so do these links
 	deaf  bool          // OneWay: senders do not notice
@@ -46,8 +47,12 @@ func (d *driver) fail(slot int) {
 		if *f = (fault{}); d.net.Possible(s) {
 			d.do(s)
 		}
-	case f.kind&(Crashes|Stops|Wipes) != 0 && d.halted(f.peer):
+	case f.kind&(Crashes|Stops|Wipes) != 0 && d.halted(f.peer) && !f.parts:
 		*f = fault{} // another fault has halted it
+	case f.kind == Stops && !f.parts:
+		f.parts = true
+		d.agenda.set(d.failing(slot), d.net.passed+d.net.TTL/20)
+		d.try(Step{Op: Stop, Peer: uint8(f.peer)})
 	default:
 		f.on = true
 		d.agenda.set(d.failing(slot), d.net.passed+f.lasts)
@@ -197,8 +202,11 @@ func (d *driver) endFaults() {
 	for slot := range d.faults {
 		f := &d.faults[slot]
 		d.agenda.drop(d.failing(slot))
-		if f.on {
+		switch {
+		case f.on:
 			d.endFault(f)
+		case f.parts:
+			d.do(Step{Op: Replace, Peer: uint8(f.peer)})
 		}
 	}
 	d.agenda.drop(d.failing(faultSlots))

@@ -14,6 +14,7 @@ type local struct {
 	clock       algo.Clock
 	born        algo.Time // where this incarnation's clock started
 	incarnation algo.Incarnation
+	stopped     bool // It has stopped in good order, and is about to be replaced.
 	phase       [maxLocks]phase
 	share       [maxLocks]algo.Share   // of a request or hold
 	after       [maxLocks]uint8        // of a caller that waits: how many of this peer go before it; their request is its own
@@ -57,7 +58,7 @@ type result struct {
 	input   algo.Input
 	out     []algo.Output
 	packets []*packet // of those outputs that are sends, in order
-	stop    *stop     // of a Stop, if the peer keeps promises
+	stop    *stop     // if the peer has stopped
 	err     error
 }
 
@@ -189,17 +190,10 @@ func (p *local) step(in algo.Input, sent algo.Time, locks []string, twin algo.Pr
 			return
 		}
 	}
-	if k, keeps := p.process.(algo.Keeper); keeps && in.Kind == algo.Stop {
-		// Asked at once, as the runtime does. If there is a memo, another process
-		// with the same encoding will stand for this one: it has stopped at another time.
-		promises, all := k.Promises()
-		r.stop = &stop{promises: promises, all: all, floor: p.floor}
-		if c, carries := p.process.(algo.Carrier); carries {
-			r.stop.outlived = c.Outlived()
-		}
-		if l, lends := p.process.(algo.Lender); lends {
-			r.stop.floor = l.Highest()
-		}
+	if p.stopped {
+		// If there is a memo, another process with the same encoding will stand for this one, and
+		// may have another time. So the promises are part of the result, and not of the peer.
+		r.stop = p.saved()
 	}
 	p.followCarried(told, lock, r.out)
 	for k := range r.out {
@@ -263,6 +257,8 @@ func (p *local) expect(in *algo.Input, locks []string, lock int) {
 		p.least = max(p.least, in.Token)
 	case algo.Stored:
 		p.sync(lock)
+	case algo.Stop:
+		p.stopped, p.carries = true, nil
 	}
 }
 

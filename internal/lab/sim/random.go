@@ -195,6 +195,12 @@ func (r Random) Run() *Failure {
 			if !ok {
 				return
 			}
+
+			// In every second run, a peer hears messages between its stop and its replacement.
+			if s.Op == Replace && r.Seed%2 == 1 && !n.peers[s.Peer].stopped {
+				s.Op = Stop
+				p.spare[Replace]++
+			}
 			if n.take(s); n.broken != nil {
 				return
 			}

@@ -97,7 +97,7 @@ func (r *Record) see(e Event) {
 		r.peers[i].number, r.peers[i].killed = 0, false
 		r.add(i, trace.Event{Kind: trace.Start, Algorithm: r.net.Algorithm})
 		return
-	case Wipe, Replace:
+	case Wipe, Stop, Replace:
 		panic("sim: a recorded peer does no " + s.Op.String())
 	case Deliver:
 		m := r.flight[e.received]

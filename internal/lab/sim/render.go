@@ -59,8 +59,9 @@ func (n *Network) Tell(e Event) string {
 			fmt.Fprintf(&b, ", which has known an earlier %s", who)
 		}
 		b.WriteByte('\n')
-	case Replace:
-		n.tellReplace(&b, e)
+	case Stop, Replace:
+		n.tellStop(&b, e)
+		n.tellStart(&b, e)
 		return b.String()
 	case Restart, Wipe, Damage:
 		p := n.peers[s.Peer]
@@ -104,31 +105,36 @@ func (n *Network) Tell(e Event) string {
 	return b.String()
 }
 
-// tellReplace writes what a restart in good order did: what was given up, the
-// stop, and the start. What is told of a peer's clock and number is of now.
-func (n *Network) tellReplace(b *strings.Builder, e Event) {
-	p := n.peers[e.Step.Peer]
+// tellStop writes what a stop in good order did: what was given up, and the stop itself.
+func (n *Network) tellStop(b *strings.Builder, e Event) {
 	for _, part := range e.parts {
-		if part.Step.Op != Replace {
+		if part.Step.Op != Stop {
 			b.WriteString(n.Tell(part))
 			continue
 		}
-		fmt.Fprintf(b, "%d %s stops in good order\n", part.Input.Time, p.name)
+		fmt.Fprintf(b, "%d %s stops in good order\n", part.Input.Time, n.names[e.Step.Peer])
 		for _, o := range part.Outputs {
 			n.tellOutput(b, o)
 		}
-		if e.stop == nil {
-			return // something went wrong
-		}
-		fmt.Fprintf(b, "%d %s starts again, as incarnation %d, ", p.clock.Now(), p.name, p.incarnation)
-		switch {
-		case !e.stop.all:
-			b.WriteString("as after a crash: it does not know all that binds it\n")
-		case len(e.stop.promises) == 0:
-			b.WriteString("bound by nothing\n")
-		default:
-			fmt.Fprintf(b, "bound by %s\n", n.describePromises(e.stop.promises))
-		}
+	}
+}
+
+// tellStart writes how a peer has started after a stop in good order, if it has. What is told of its
+// clock and number is of now.
+func (n *Network) tellStart(b *strings.Builder, e Event) {
+	if e.stop == nil {
+		return
+	}
+
+	p := n.peers[e.Step.Peer]
+	fmt.Fprintf(b, "%d %s starts again, as incarnation %d, ", p.clock.Now(), p.name, p.incarnation)
+	switch {
+	case !e.stop.all:
+		b.WriteString("as after a crash: it does not know all that binds it\n")
+	case len(e.stop.promises) == 0:
+		b.WriteString("bound by nothing\n")
+	default:
+		fmt.Fprintf(b, "bound by %s\n", n.describePromises(e.stop.promises))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 // whoever waits has to get in before long, and all have to come to rest. It
 // gives up after settleLimit steps in which no time passes.
 func (n *Network) settle() {
+	n.replaceStopped()
 	n.sendAwayStrangers()
 	begun := n.passed
 	patience := n.patience()

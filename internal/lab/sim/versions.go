@@ -241,7 +241,7 @@ func (n *Network) doVersion(s Step) (Event, error) {
 func (n *Network) enabledVersions(dst []Step) []Step {
 	for i := 0; n.Managed && i < len(n.peers); i++ {
 		for _, op := range [...]Op{Adopt, Answer} {
-			if s := (Step{Op: op, Peer: uint8(i)}); n.refuseVersion(s) == "" {
+			if s := (Step{Op: op, Peer: uint8(i)}); n.Possible(s) {
 				dst = append(dst, s)
 			}
 		}

@@ -36,6 +36,9 @@ func (v View) VoteUntil(voter int) algo.Instant {
 	return v.of.candidate.ballots[voter].deadline
 }
 
+// HasHeardOf reports whether a vote for the open request has named a sharer.
+func (v View) HasHeardOf(number algo.Token) bool { return v.of.candidate.sharers.Find(number) != nil }
+
 // WaitsFor returns the peers that can advance the open request: the owner if this peer's
 // voter knows it, the sharers that leave no room, or the voters whose support is missing.
 func (v View) WaitsFor() []algo.PeerName {
@@ -111,6 +114,14 @@ func (v View) Carried() iter.Seq[Carried] {
 
 // Ticket returns the ticket of the hold.
 func (c Carried) Ticket() algo.Ticket { return c.of.ticket }
+
+// Deadline returns the end of the hold's lease, or 0 while the hold has none at this peer.
+func (c Carried) Deadline() algo.Instant {
+	if c.of.phase < issuing {
+		return 0
+	}
+	return c.of.deadline
+}
 
 // HasTerm reports whether the ticket was accepted, and the hold relies on its term.
 func (c Carried) HasTerm() bool { return c.of.hasTerm && c.of.phase > checking }

@@ -106,6 +106,9 @@ func (g *ledger) restore(m algo.Promise) {
 // with its machine is told that its hold is over.
 func (v *Voter) receiveStay(from int, m msg.Stay) {
 	switch {
+	case v.site.Stopped:
+		// The ledger is saved beside the vote. A record would let the next incarnation grant time to a
+		// sharer that the VOTE has not named (rules 31 and 54).
 	case !v.lender.Grants():
 		// It lets nobody stay, but notes who asks, so that its first vote does not shut them out
 		// (rule 33).
