@@ -59,6 +59,8 @@ var scripts = map[string]string{
 		"release b; request b; - enters",
 	"a peer stops after a crash": "request a 1/2; run; request b 1/2; run; restart a; run; request a 1/2; cancel a; run; replace a;" +
 		"deliver all; run; release b; request b; run; - enters",
+	"a token reaches a peer that has stopped": "request a; run; request d; run; late a-d d-a; release a; + hands the token; stop d; late; run;" +
+		"replace d; request b; run; + enters",
 	// The reader d relies on the votes of a and c, and the writer e gets that of b.
 	"a voter that stops hears an unknown sharer": "late d-b e-d; request d 1/2; run; program 1 issue d; run; request e; run;" +
 		"stop b; late e-d; run 3s; + b receives stay; replace b; run 30s; - enters",

@@ -58,4 +58,18 @@ var tryMistakes = []mistake{
 		new:  "case false:",
 		by:   "script shares",
 	},
+	{
+		what: "y9 a peer that has said FAREWELL is given the token",
+		in:   "relay/internal/site/Site.Link",
+		old:  " && !who.Stopped, 0",
+		new:  ", 0",
+		by:   "keeps",
+	},
+	{
+		what: "y10 a peer that stops waits for no echo",
+		in:   "relay/Process.sayFarewell",
+		old:  "p.links[i].awaited = true",
+		new:  "",
+		by:   "keeps",
+	},
 }

@@ -1,31 +1,85 @@
 package relay
 
 import (
+	"math"
 	"slices"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/relay/internal/msg"
 )
 
-// sayFarewell vouches for all sharers of this incarnation but those that it has let go (rule 33).
-func (p *Process) sayFarewell() {
-	if !p.shared {
-		return
+// A stop is a handshake (rule 54). The peer sends FAREWELL and then a PROBE. From FAREWELL on, the
+// receiver gives it no token, vote or ADMIT, so the echo comes behind the last of these.
+
+// lastRound is the round of the PROBE that follows FAREWELL. No erasure has it.
+const lastRound = math.MaxUint64
+
+// stop hands on or ends what this peer keeps. Its votes stay as they are: they
+// are promises, and go to the next incarnation.
+func (p *Process) stop() {
+	p.site.Stopped = true
+	for _, l := range p.sorted() {
+		l.step(algo.Input{Kind: algo.Stop})
 	}
+
+	m := p.farewell()
+	for i := range p.links {
+		p.sayFarewell(i, m)
+	}
+	p.removeDeparted(p.site.Me, m) // The next incarnation could not vouch for the sharers in a saved ledger.
+}
+
+// farewell vouches for all sharers of this incarnation but those that it has let go (rule 33).
+func (p *Process) farewell() msg.Farewell {
 	m := msg.Farewell{Doubt: p.common.Doubt()}
 	for _, l := range p.locks {
 		m.Doubt = max(m.Doubt, l.holder.View().Doubt())
 	}
-	for i, o := range p.site.Peers {
-		if i != p.site.Me && o.Up && !o.Legacy {
-			p.site.Tell(i, m, whyFarewell)
+	return m
+}
+
+// sayFarewell begins the handshake with peer i, if the link is up and that peer knows FAREWELL.
+func (p *Process) sayFarewell(i int, m msg.Farewell) {
+	if !p.links[i].up || p.site.Peers[i].Legacy {
+		return
+	}
+
+	p.site.Tell(i, m, whyFarewell)
+	p.site.Tell(i, msg.Probe{Round: lastRound}, whyLastProbe)
+	p.links[i].awaited = true
+}
+
+// Awaits implements algo.Keeper.
+func (p *Process) Awaits() (list []algo.PeerName) {
+	for i := range p.links {
+		if p.links[i].awaited {
+			list = append(list, p.site.Names[i])
 		}
+	}
+	return list
+}
+
+// receiveProbe takes note of the echo that ends a handshake, and leaves other PROBEs to the store.
+func (p *Process) receiveProbe(from int, m msg.Probe) {
+	if m.Echo && m.Round == lastRound {
+		p.links[from].awaited = false
+		return
+	}
+	p.store.Receive(from, m)
+}
+
+// receiveFarewell counts the link to a peer as down, until the peer's next incarnation has contact.
+func (p *Process) receiveFarewell(from int, m msg.Farewell) {
+	p.site.NoteStop(from)
+	p.removeDeparted(from, m)
+	for _, l := range p.concerned(from) {
+		l.step(algo.Input{Kind: algo.Down, From: p.site.Names[from]})
 	}
 }
 
-// receiveFarewell strikes a peer's sharers from all lists, and keeps them off those that are
-// still on their way.
-func (p *Process) receiveFarewell(from int, m msg.Farewell) {
+// removeDeparted strikes the sharers for which a FAREWELL vouches from all lists, and keeps them off
+// those that are still on their way.
+func (p *Process) removeDeparted(from int, m msg.Farewell) {
 	p.site.NoteFarewell(from, m)
 	var changed []string
 	for name, l := range p.locks {

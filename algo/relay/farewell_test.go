@@ -1,6 +1,7 @@
 package relay_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/conchlock/conch/algo"
@@ -28,4 +29,55 @@ func TestKeepsSharer(t *testing.T) {
 			t.Errorf("it sends %v", sent)
 		}
 	})
+}
+
+// lastProbe stops the peer, and returns the echo that ends its handshake.
+func (a *alone) lastProbe() relay.Probe {
+	sent := a.step(algo.Input{Kind: algo.Stop})
+	echo := sent[len(sent)-1].(relay.Probe)
+	echo.Echo = true
+	return echo
+}
+
+// A peer that has stopped waits for each peer whose link is up, until that has answered (rule 54).
+func TestKeepsWaitingForEchoes(t *testing.T) {
+	a := newAlone("a", "b", "c", "d")
+	awaits := func(when string, want ...algo.PeerName) {
+		t.Helper()
+		if got := a.process.(algo.Keeper).Awaits(); !slices.Equal(got, want) {
+			t.Errorf("%s, it awaits %v, want %v", when, got, want)
+		}
+	}
+
+	a.step(algo.Input{Kind: algo.Down, From: "d"})
+	echo := a.lastProbe()
+	awaits("after its stop", "b", "c")
+
+	a.receive("b", relay.Probe{Round: 1, Echo: true})
+	a.receive("b", relay.Farewell{})
+	awaits("after the echo of an erasure, and b's own FAREWELL", "b", "c")
+
+	a.receive("b", echo)
+	a.step(algo.Input{Kind: algo.Down, From: "c"})
+	awaits("after b's echo, with c down")
+
+	sent := a.step(algo.Input{Kind: algo.Up, From: "d"})
+	awaits("when d is up again", "d")
+	if !has(sent, "farewell") {
+		t.Errorf("over a link that comes up, it sends %v", sent)
+	}
+}
+
+// FAREWELL counts for its whole incarnation, whatever becomes of the link (rule 54).
+func TestKeepsTokenFromStoppedPeer(t *testing.T) {
+	for _, news := range []algo.InputKind{algo.Up, algo.Contact} {
+		a := newAlone("a", "b", "c")
+		a.getToken(algo.Share{})
+		a.receive("c", relay.Request{Stamp: first(5, "c")})
+		a.receive("c", relay.Farewell{})
+		a.step(algo.Input{Kind: news, From: "c", Incarnation: 1})
+		if sent := a.step(algo.Input{Kind: algo.Release, Lock: "lock"}); has(sent, "token") {
+			t.Errorf("after %v, the owner sends %v", news, sent)
+		}
+	}
 }

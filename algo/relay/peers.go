@@ -12,6 +12,8 @@ import (
 // link is what another peer has told this one about no single lock, and no role keeps.
 type link struct {
 	newborn []msg.Life // to whom it has said to be newborn; nil if to nobody
+	up      bool       // as the runtime has said; unlike site.Peer.Up, FAREWELL does not change it
+	awaited bool       // This peer has stopped, and waits for the echo of its last PROBE.
 	bundleLink
 }
 
@@ -24,6 +26,13 @@ func (p *Process) link(in algo.Input) {
 	if in.Kind == algo.Contact {
 		p.contact(i, restarted)
 	}
+
+	// A link that comes up during a stop needs the handshake, too. One that is down brings no echo.
+	p.links[i].up, p.links[i].awaited = in.Kind != algo.Down, false
+	if p.site.Stopped {
+		p.sayFarewell(i, p.farewell())
+	}
+
 	if p.site.Peers[i].Up && p.site.Voters.Contains(i) {
 		p.hastenBundles()
 	}

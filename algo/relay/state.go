@@ -46,8 +46,8 @@ func (p *Process) AppendState(dst []byte) []byte {
 	p.lender.Append(&e)
 	p.store.Append(&e)
 	p.common.Append(&e)
-	e.Flags(p.shared)
 	for _, l := range p.links {
+		e.Flags(l.up, l.awaited)
 		e.Numbers(int64(len(l.newborn)))
 		for _, life := range l.newborn {
 			e.Text(string(life.Peer))

@@ -51,7 +51,7 @@ func (d *driver) fail(slot int) {
 		*f = fault{} // another fault has halted it
 	case f.kind == Stops && !f.parts:
 		f.parts = true
-		d.agenda.set(d.failing(slot), d.net.passed+d.net.TTL/20)
+		d.agenda.set(d.failing(slot), d.net.passed+d.net.TTL/4) // at the latest
 		d.try(Step{Op: Stop, Peer: uint8(f.peer)})
 	default:
 		f.on = true
@@ -92,6 +92,20 @@ func (d *driver) beginFault(f *fault) {
 		link.cut++
 		link.deaf = f.deaf
 		d.refreshPair(l[0], l[1])
+	}
+}
+
+// followStop lets a peer that has stopped be replaced as soon as its handshake is over.
+func (d *driver) followStop(i int) {
+	p := d.net.peers[i]
+	if !p.stopped || len(p.process.(algo.Keeper).Awaits()) > 0 {
+		return
+	}
+
+	for slot, f := range d.faults {
+		if f.parts && !f.on && f.peer == i {
+			d.agenda.set(d.failing(slot), d.net.passed)
+		}
 	}
 }
 

@@ -15,6 +15,8 @@ type careless struct{ algo.Process }
 
 func (c careless) Promises() ([]algo.Promise, bool) { return nil, true }
 
+func (careless) Awaits() []algo.PeerName { return nil }
+
 func (c careless) Clone() algo.Process { return careless{c.Process.Clone()} }
 
 func newCareless(t *testing.T) sim.NewProcess {
@@ -41,7 +43,7 @@ func TestReplaceFinds(t *testing.T) {
 	}
 
 	config := sim.Config{Algorithm: "relay", New: create, Peers: sim.Names(3), TTL: ttl, Linger: ttl / 4, Tick: ttl / 4, Drift: 1000}
-	told("explorer", sim.Explorer{Config: config, Requests: 1, Askers: 2, Met: true, Replaces: 1, MaxStates: 100_000}.Run().Failure)
+	told("explorer", sim.Explorer{Config: config, Requests: 1, Askers: 2, Met: true, Replaces: 1, MaxStates: 200_000}.Run().Failure)
 
 	var f *sim.Failure
 	for seed := uint64(0); f == nil && seed < 100; seed++ {

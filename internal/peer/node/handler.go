@@ -98,8 +98,8 @@ func (n *Node) turn(name algo.PeerName, up bool, reason string, away bool) {
 	p.up, p.reason = up, reason
 	p.left = !up && (p.left || away)
 	n.move()
-	if n.closing {
-		return // it is this peer that leaves
+	if n.closing && n.parting == nil {
+		return // It is this peer that leaves, and its process waits for no more answers.
 	}
 	n.endExpired()
 	in, e := algo.Input{Kind: algo.Down, From: name}, trace.Event{Kind: trace.LinkDown, Other: name, Reason: reason, Expected: n.expected(name)}

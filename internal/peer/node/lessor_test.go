@@ -91,6 +91,7 @@ func (l *lessor) Promises() ([]algo.Promise, bool) {
 	return []algo.Promise{{Lock: "x", Ballot: 7}}, true
 }
 func (l *lessor) Abstains() algo.Instant          { return l.setup.Now.Add(l.setup.TTL) }
+func (l *lessor) Awaits() []algo.PeerName         { return nil }
 func (l *lessor) Voteless(algo.PeerName) bool     { return false }
 func (l *lessor) WaitsFor(string) []algo.PeerName { return nil }
 func (l *lessor) Check() error                    { return nil }

@@ -147,6 +147,7 @@ func (n *Node) carryOut(in algo.Input) {
 	n.notify(in.Lock)
 	n.settle()
 	n.arm()
+	n.noteParting()
 }
 
 // isOf reports that an output is about the hold that an input names.

@@ -12,6 +12,7 @@ import (
 type Peer struct {
 	Incarnation algo.Incarnation // 0 until the first contact
 	Up          bool             // Messages get through in both directions.
+	Stopped     bool             // This incarnation has said FAREWELL, so its link counts as down.
 	lost        algo.Instant     // when its link went down; 0 while it is up
 	// Stranger means that it has known no earlier incarnation of this peer. In this peer's own
 	// entry, it means that the last incarnation did not crash.
@@ -59,19 +60,28 @@ func (s *Site) Link(in *algo.Input) (i int, restarted bool) {
 	if i < 0 || i == s.Me {
 		return -1, false
 	}
+
 	who := &s.Peers[i]
-	if who.Up, who.lost = in.Kind != algo.Down, 0; !who.Up {
+	if in.Kind == algo.Contact {
+		restarted = who.Incarnation != in.Incarnation
+		*who = Peer{
+			Incarnation: in.Incarnation, Stopped: who.Stopped && !restarted, Stranger: !in.KnewMe,
+			Forgets: in.Forgets, NoTickets: in.Forgets || in.NoTickets, NoDrops: in.Forgets || in.NoDrops, Legacy: in.Legacy,
+		}
+	}
+
+	who.Up, who.lost = in.Kind != algo.Down && !who.Stopped, 0
+	if !who.Up {
 		who.lost = s.Now
 	}
-	if in.Kind != algo.Contact {
-		return i, false
-	}
-	restarted = who.Incarnation != in.Incarnation
-	*who = Peer{
-		Incarnation: in.Incarnation, Up: true, Stranger: !in.KnewMe,
-		Forgets: in.Forgets, NoTickets: in.Forgets || in.NoTickets, NoDrops: in.Forgets || in.NoDrops, Legacy: in.Legacy,
-	}
 	return i, restarted
+}
+
+// NoteStop counts the link to peer i as down, whatever the runtime says of it, because that
+// incarnation has stopped (rule 54).
+func (s *Site) NoteStop(i int) {
+	who := &s.Peers[i]
+	who.Up, who.Stopped, who.lost = false, true, s.Now
 }
 
 // join gives a peer an index. It uses that of a peer that has left, if there is one.

@@ -187,6 +187,13 @@ func (t *Transport) Close() error {
 	return nil
 }
 
+// Abandon implements node.Transport.
+func (t *Transport) Abandon(name algo.PeerName) {
+	if p := t.peer(name); p != nil {
+		p.abandoned.Store(true)
+	}
+}
+
 // drains says that Close has begun.
 func (t *Transport) drains() bool {
 	select {
