@@ -164,11 +164,18 @@ var moveMistakes = []mistake{
 		by:   "moves",
 	},
 	{
-		what: "t24 the RELEASE of an earlier move ends a vote",
+		what: "t24 the RELEASE of an earlier move skips no numbers",
 		in:   "relay/internal/voter/Voter.receiveRelease",
-		old:  "v.stubs.release(from, m.Ticket) && (v.vote.term != m.Term || msg.MoveOf(m.Ticket) >= v.vote.move)",
-		new:  "v.stubs.release(from, m.Ticket) || true",
+		old:  "v.base = max(v.base, msg.Usable(v.vote.ceiling))",
+		new:  "",
 		by:   "unit",
+	},
+	{
+		what: "t24b the RELEASE of a moved hold is passed on after a downgrade",
+		in:   "relay/internal/holder/release",
+		old:  "m.Ticket.Share.Whole()",
+		new:  "true",
+		by:   "script",
 	},
 	{
 		what: "t25 an unlock leaves the ticket valid",

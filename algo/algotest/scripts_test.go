@@ -38,6 +38,11 @@ var scripts = map[string]string{
 	"one voter has missed the ticket":  "late d-a;" + ticketAtD + "program 1 move a; program 1 arrive a; run; + carries hold 1",
 	"a program outlives a clean stop":  ticketAtD + "replace d; wipe a; wipe b; wipe c; wipe e; request b; run; - enters; run 13s; + enters",
 
+	"a voter hears of a moved release from another": ticketAtD + movedToE + "down e c; late e-c; program 1 unlock; program 1 arrive e;" +
+		"deliver e a; deliver a c; late e-c b-a a-b; request a; run; + enters",
+	"a downgrade after a move is not passed on": ticketAtD + movedToE + "lose c e; late e-c c-e; down e c;" +
+		"program 1 downgrade 1/2; program 1 arrive e; deliver e a; deliver e b; deliver a e; deliver b e;" +
+		"deliver e a; deliver e b; deliver a e; deliver b e; + sends release; deliver e a; - sends release",
 	"a carrier lets go and forgets the lock": "request d 1/2; run; program 1 issue d; run;" + movedToE +
 		"run 40s; program 1 let-go e; request b; run; - enters; run 20s; + enters",
 	"an answer to the move before": "request d 1/2; run; program 1 issue d; run;" + moveToE + "late c-e; run;" + moveToE +

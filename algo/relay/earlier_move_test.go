@@ -9,7 +9,7 @@ import (
 
 // A hold has moved from a to b, which has used higher numbers. RENEWs that a sent before it
 // issued the ticket arrive late, and keep the vote alive for longer than the stub. The RELEASE
-// from a must still not let the next term use the numbers of b (rule 45).
+// from a frees the vote at once, but must not let the next term use the numbers of b (rule 45).
 func TestIgnoresReleaseOfEarlierMove(t *testing.T) {
 	t.Parallel()
 	const used = 70_000
@@ -25,7 +25,6 @@ func TestIgnoresReleaseOfEarlierMove(t *testing.T) {
 		c.receive("a", relay.Renew{Term: term, Number: 1})
 	}
 	c.receive("a", relay.Release{Term: term, Number: 1, Ticket: &issued})
-	c.pass(ttl)
 
 	sent := c.receive("a", relay.Request{Stamp: first(9, "a")})
 	if len(sent) != 1 {

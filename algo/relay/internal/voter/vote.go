@@ -152,9 +152,7 @@ func (v *Voter) receiveCancel(from int, m msg.Cancel) {
 	}
 }
 
-// receiveRelease takes note that a term has ended (rule 5). A later carrier than the sender
-// may have used higher numbers. The vote itself remembers that, since late RENEWs without
-// the ticket can make it outlast the stub (rule 45).
+// receiveRelease takes note that a term has ended (rule 5).
 func (v *Voter) receiveRelease(from int, m msg.Release) {
 	unreached := m.Unreached
 	m.Unreached = nil
@@ -169,9 +167,15 @@ func (v *Voter) receiveRelease(from int, m msg.Release) {
 		v.site.Queue.Serve(m.Term) // A carrier has not seen the token, which listed that request as served.
 		v.stubs.keep(m)
 	}
-	if v.stubs.release(from, m.Ticket) && (v.vote.term != m.Term || msg.MoveOf(m.Ticket) >= v.vote.move) {
-		v.endVote(m.Term)
+
+	// A later carrier than the sender may have used higher numbers. The vote itself remembers the latest
+	// move, since late RENEWs without the ticket can make it outlast the stub (rule 45).
+	current := v.stubs.release(from, m.Ticket)
+	hasLastNumber := current && msg.MoveOf(m.Ticket) >= v.vote.move
+	if v.vote.term == m.Term && !hasLastNumber {
+		v.base = max(v.base, msg.Usable(v.vote.ceiling))
 	}
+	v.endVote(m.Term)
 }
 
 func (v *Voter) endVote(term msg.Term) {
