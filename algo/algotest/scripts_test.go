@@ -66,6 +66,10 @@ var scripts = map[string]string{
 		"deliver all; run; release b; request b; run; - enters",
 	"a token reaches a peer that has stopped": "request a; run; request d; run; late a-d d-a; release a; + hands the token; stop d; late; run;" +
 		"replace d; request b; run; + enters",
+	"a voter learns of a release after its restart": ticketAtD + "stop c; run; program 1 unlock; program 1 arrive d; run; restart d;" +
+		"replace c; run; stop b; request a; run; + enters",
+	"a kept release names its sharers": "request d 1/2; run; request e 1/2; run; release e; stop c; run; stop e; run; replace c; run;" +
+		"late a-b d-b d-c; request b; run; - enters",
 	// The reader d relies on the votes of a and c, and the writer e gets that of b.
 	"a voter that stops hears an unknown sharer": "late d-b e-d; request d 1/2; run; program 1 issue d; run; request e; run;" +
 		"stop b; late e-d; run 3s; + b receives stay; replace b; run 30s; - enters",

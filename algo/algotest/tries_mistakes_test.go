@@ -72,4 +72,18 @@ var tryMistakes = []mistake{
 		new:  "",
 		by:   "keeps",
 	},
+	{
+		what: "y11 a voter never learns what has ended while it was stopped",
+		in:   "relay/Process.contact",
+		old:  "p.site.EndAbsence(i)",
+		new:  "",
+		by:   "keeps script",
+	},
+	{
+		what: "y12 a RELEASE that is kept loses its sharers",
+		in:   "relay/internal/site/Lock.keepFor",
+		old:  "o.Kind, o.To,",
+		new:  "if m, ok := o.Message.(msg.Release); ok {\nm.Inside = nil\no.Message = m\n}\no.Kind, o.To,",
+		by:   "script",
+	},
 }

@@ -53,6 +53,9 @@ func (p *Process) contact(i int, restarted bool) {
 	p.links[i].bundleLink = bundleLink{}
 	p.store.Contact(i)
 	p.greet(i)
+	if restarted {
+		p.site.EndAbsence(i)
+	}
 	p.tellNewborn(i, !restarted)
 	p.meetGuests(i)
 	p.begin()

@@ -31,12 +31,15 @@ func (l *Lock) Upkeep(to int, m algo.Message, why algo.Reason) {
 }
 
 // Post sends the message of an output. It drops one for index -1, or for a peer that it has never
-// met. What a peer sends to itself is handled before Post returns.
+// met. A peer that has stopped is sent nothing, but its next incarnation may get the message. What a
+// peer sends to itself is handled before Post returns.
 func (l *Lock) Post(to int, o algo.Output) {
 	switch {
 	case to < 0:
 	case to == l.Me:
 		l.local.Receive(l.Me, o.Message)
+	case l.Peers[to].Stopped:
+		l.keepFor(to, o)
 	case l.Peers[to].Incarnation != 0 && !l.spares(to, o.Message):
 		o.Kind, o.To = algo.Send, l.Names[to]
 		l.Emit(o)

@@ -77,13 +77,6 @@ func (s *Site) Link(in *algo.Input) (i int, restarted bool) {
 	return i, restarted
 }
 
-// NoteStop counts the link to peer i as down, whatever the runtime says of it, because that
-// incarnation has stopped (rule 54).
-func (s *Site) NoteStop(i int) {
-	who := &s.Peers[i]
-	who.Up, who.Stopped, who.lost = false, true, s.Now
-}
-
 // join gives a peer an index. It uses that of a peer that has left, if there is one.
 func (s *Site) join(name algo.PeerName) int {
 	i := slices.Index(s.Names, "")

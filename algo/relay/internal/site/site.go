@@ -23,6 +23,7 @@ type Site struct {
 	Me       int                   // the index of this peer
 	places   map[algo.PeerName]int // the index of each name; never changed, but replaced
 	departed []departed            // never changed, but replaced
+	absences []absence             // of the voters that have stopped cleanly
 
 	// The present version.
 	Config *algo.Configuration // nil in version 0
@@ -109,12 +110,16 @@ func (s *Site) ConnectTo(name algo.PeerName) {
 func (s *Site) Clone() Site {
 	c := *s
 	Unshare(&c.Peers)
+	Unshare(&c.absences)
+	for i := range c.absences {
+		Unshare(&c.absences[i].missed)
+	}
 	return c
 }
 
 // Append encodes the state that influences later steps.
 func (s *Site) Append(e *Encoder) {
-	e.Numbers(int64(s.Incarnation), int64(s.Least), int64(len(s.departed)), int64(len(s.Peers)))
+	e.Numbers(int64(s.Incarnation), int64(s.Least), int64(len(s.departed)), int64(len(s.absences)), int64(len(s.Peers)))
 	e.Flags(s.Stopped, s.Config != nil)
 	if s.Config != nil {
 		e.Numbers(int64(s.before), int64(s.Lapses))
@@ -122,6 +127,9 @@ func (s *Site) Append(e *Encoder) {
 	for _, d := range s.departed {
 		e.Text(string(d.Peer))
 		e.Numbers(int64(d.Incarnation), int64(d.doubt), int64(d.until))
+	}
+	for i := range s.absences {
+		s.absences[i].append(e)
 	}
 	for i, o := range s.Peers {
 		if s.Open || s.Config != nil {

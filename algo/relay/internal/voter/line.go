@@ -86,10 +86,18 @@ func (v *Voter) passAnswer(from int, m algo.Message) {
 	}
 }
 
-// passRelease passes a RELEASE on to the voters that its sender does not reach.
+// passRelease passes a RELEASE on to the voters that its sender does not reach. One that has stopped
+// gets it after its restart, even if the sender is gone by then (rule 65).
 func (v *Voter) passRelease(m msg.Release, unreached []msg.Life) {
 	for _, l := range unreached {
-		if to := v.site.Index(l.Peer); to >= 0 && to != v.site.Me && v.site.Reaches(to) && (len(m.Inside) == 0 || !v.site.Peers[to].Legacy) {
+		to := v.site.Index(l.Peer)
+		if to < 0 || to == v.site.Me {
+			continue
+		}
+
+		willHear := v.site.Reaches(to) || v.site.Peers[to].Stopped
+		understands := len(m.Inside) == 0 || !v.site.Peers[to].Legacy
+		if willHear && understands {
 			v.site.Upkeep(to, m, whyPassesOn)
 		}
 	}

@@ -1,0 +1,109 @@
+package relay_test
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay"
+)
+
+// meetAgain has contact with the second incarnation of a peer.
+func (a *alone) meetAgain(peer algo.PeerName) []algo.Message {
+	return a.step(algo.Input{Kind: algo.Contact, From: peer, Incarnation: 2, KnewMe: true})
+}
+
+// withoutC returns the RELEASE of a sender that does not reach c.
+func withoutC(term relay.Term) relay.Release {
+	return relay.Release{Term: term, Number: 1, Unreached: []relay.Life{{Peer: "c", Incarnation: 1}}}
+}
+
+// A voter that has stopped learns after its restart what has ended meanwhile (rule 65).
+func TestKeepsEndsForStoppedVoter(t *testing.T) {
+	for _, c := range []struct {
+		name, want     string
+		before, during func(*alone)
+	}{
+		{
+			name: "the end of an own term", want: "release",
+			before: func(a *alone) { a.getToken(algo.Share{}) },
+			during: func(a *alone) {
+				a.step(algo.Input{Kind: algo.Release, Lock: "lock"})
+				a.pass(ttl / 3)
+				a.step(algo.Input{Kind: algo.Tick})
+			},
+		},
+		{
+			name: "the end of another peer's term", want: "release",
+			before: func(*alone) {},
+			during: func(a *alone) { a.receive("b", withoutC(first(1, "b"))) },
+		},
+		{
+			name: "the end of a request", want: "cancel",
+			before: func(a *alone) { a.step(algo.Input{Kind: algo.Acquire, Lock: "lock"}) },
+			during: func(a *alone) { a.step(algo.Input{Kind: algo.Cancel, Lock: "lock"}) },
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			a := newAlone("a", "b", "c")
+			c.before(a)
+			a.receive("c", relay.Farewell{})
+			c.during(a)
+
+			if sent := a.step(algo.Input{Kind: algo.Contact, From: "c", Incarnation: 1}); has(sent, c.want) {
+				t.Errorf("the incarnation that has stopped is sent %v", sent)
+			}
+			if sent := a.meetAgain("c"); !has(sent, c.want) {
+				t.Errorf("the next incarnation is sent %v, want a %s", sent, c.want)
+			}
+			if sent := a.meetAgain("c"); has(sent, c.want) {
+				t.Errorf("a further link carries %v", sent)
+			}
+		})
+	}
+}
+
+// Nothing is kept for a term that the voter cannot know, or for longer than its votes last (rule 65).
+func TestKeepsNothingOfNewLocks(t *testing.T) {
+	a := newAlone("a", "b", "c")
+	a.receive("c", relay.Farewell{})
+	a.receive("b", withoutC(first(a.clock+1, "b")))
+	before := a.process.AppendState(nil)
+	for i := range 100 {
+		m := withoutC(first(a.clock+1, "b"))
+		a.step(algo.Input{Kind: algo.Receive, Lock: fmt.Sprint("new/", i), From: "b", Message: m})
+	}
+	if !bytes.Equal(before, a.process.AppendState(nil)) {
+		t.Error("locks that were first used after the stop have left something behind")
+	}
+
+	a.receive("b", withoutC(first(1, "b")))
+	a.pass(ttl)
+	if sent := a.meetAgain("c"); has(sent, "release") {
+		t.Errorf("after a TTL, the next incarnation is sent %v", sent)
+	}
+}
+
+// A new link costs a few bundles, and no message for each long hold (rules 59 and 65).
+func TestNewLinkSendsNoMessagePerHold(t *testing.T) {
+	const holds = 2000
+	peers := trio{"a": newAlone("a", "b", "c"), "b": newAlone("b", "a", "c"), "c": newAlone("c", "a", "b")}
+	for i := range holds {
+		peers.step("a", algo.Input{Kind: algo.Acquire, Lock: fmt.Sprint("lock", i)})
+	}
+	peers.pass(ttl / 2)
+	peers.pass(ttl / 3)
+	peers.pass(ttl / 3)
+
+	for _, link := range [][2]algo.PeerName{{"a", "b"}, {"b", "a"}, {"b", "c"}} {
+		from, to := peers[link[0]], link[1]
+		from.step(algo.Input{Kind: algo.Down, From: to})
+		sent := len(from.step(algo.Input{Kind: algo.Contact, From: to, Incarnation: 1, KnewMe: true}))
+		sent += len(from.receive(to, relay.Farewell{}))
+		sent += len(from.meetAgain(to))
+		if sent > holds/10 {
+			t.Errorf("%s sends %d messages over new links to %s, for %d holds", link[0], sent, to, holds)
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package site
+
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/relay/internal/msg"
+)
+
+// absence is the time between a voter's FAREWELL and the contact with its next incarnation. That
+// incarnation restores the saved votes, so it must learn which of them have ended meanwhile (rule 65).
+type absence struct {
+	voter  algo.PeerName
+	knew   algo.Time     // It has heard of no request with a later stamp.
+	until  algo.Instant  // By then its saved votes have expired.
+	missed []algo.Output // to be sent to its next incarnation, in this order
+}
+
+// NoteStop counts the link to peer i as down, whatever the runtime says of it, because that
+// incarnation has stopped (rule 54).
+func (s *Site) NoteStop(i int) {
+	who := &s.Peers[i]
+	if !who.Stopped && s.Voters.Contains(i) {
+		// FAREWELL has moved the Lamport clock beyond all stamps that its sender knew.
+		s.absences = append(s.absences, absence{voter: s.Names[i], knew: s.Time, until: s.Now.Add(s.Longest())})
+	}
+	who.Up, who.Stopped, who.lost = false, true, s.Now
+}
+
+// keepFor keeps a message for the next incarnation of peer i, if it may end a promise that the peer
+// has saved. So a lock that is first used during the absence leaves nothing here.
+func (l *Lock) keepFor(i int, o algo.Output) {
+	k := l.findAbsence(i)
+	ended, isEnd := endedBy(o.Message)
+	if k < 0 || !isEnd || ended.Time > l.absences[k].knew {
+		return
+	}
+
+	o.Kind, o.To, o.Lock, o.Upkeep, o.Why = algo.Send, l.Names[i], l.Name, true, whyMissed
+	l.absences[k].missed = append(l.absences[k].missed, o)
+}
+
+var whyMissed = algo.Reason{Text: "tells a voter what has ended while it was stopped"}
+
+// endedBy returns the term or request whose end a message reports, if it reports one.
+func endedBy(m algo.Message) (ended algo.Stamp, isEnd bool) {
+	switch m := m.(type) {
+	case msg.Release:
+		return m.Term, true
+	case msg.Cancel:
+		return m.Stamp, true
+	}
+	return algo.Stamp{}, false
+}
+
+// EndAbsence sends a new incarnation of peer i what the last one has missed.
+func (s *Site) EndAbsence(i int) {
+	k := s.findAbsence(i)
+	if k < 0 {
+		return
+	}
+
+	if !s.Peers[i].Legacy { // It might not understand these messages.
+		s.Out = append(s.Out, s.absences[k].missed...)
+	}
+	s.absences = slices.Delete(s.absences, k, k+1)
+}
+
+// ExpireAbsences forgets what was kept for voters whose saved votes have expired.
+func (s *Site) ExpireAbsences() {
+	if len(s.absences) > 0 {
+		s.absences = slices.DeleteFunc(s.absences, func(a absence) bool { return a.until <= s.Now })
+	}
+}
+
+// findAbsence returns the position of peer i in s.absences, or -1.
+func (s *Site) findAbsence(i int) int {
+	return slices.IndexFunc(s.absences, func(a absence) bool { return a.voter == s.Names[i] })
+}
+
+// append encodes the absence.
+func (a *absence) append(e *Encoder) {
+	e.Text(string(a.voter))
+	e.Numbers(int64(a.knew), int64(a.until), int64(len(a.missed)))
+	for _, o := range a.missed {
+		ended, _ := endedBy(o.Message)
+		e.Text(o.Lock)
+		e.Stamp(ended)
+		e.Text(o.Message.Kind())
+		if m, ok := o.Message.(msg.Release); ok {
+			appendRelease(e, m)
+		}
+	}
+}
+
+func appendRelease(e *Encoder, m msg.Release) {
+	e.Numbers(int64(m.Number), int64(len(m.Served)), int64(len(m.Inside)), int64(len(m.Unreached)))
+	for _, s := range m.Served {
+		e.Stamp(s)
+	}
+	for _, s := range m.Inside {
+		e.Text(string(s.Peer))
+		e.Numbers(int64(s.Number), int64(s.Incarnation), int64(s.Share.Take), int64(s.Share.Of), int64(s.Left))
+	}
+	for _, l := range m.Unreached {
+		e.Text(string(l.Peer))
+		e.Numbers(int64(l.Incarnation))
+	}
+
+	e.Flags(m.Ticket != nil)
+	if m.Ticket != nil {
+		e.Ticket(*m.Ticket)
+	}
+}
