@@ -143,7 +143,7 @@ var shareMistakes = []mistake{
 	{
 		what: "m97 a sharer that has renewed is taken for gone",
 		in:   "relay/internal/holder/room.hear",
-		old:  "r.Merge(r.site.Site, said)",
+		old:  "r.Merge(r.site, said)",
 		new:  "",
 		by:   "scenario", stories: "relay-shares",
 	},

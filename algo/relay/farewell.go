@@ -22,20 +22,11 @@ func (p *Process) stop() {
 		l.step(algo.Input{Kind: algo.Stop})
 	}
 
-	m := p.farewell()
+	m := p.common.Farewell()
 	for i := range p.links {
 		p.sayFarewell(i, m)
 	}
 	p.removeDeparted(p.site.Me, m) // The next incarnation could not vouch for the sharers in a saved ledger.
-}
-
-// farewell vouches for all sharers of this incarnation but those that it has let go (rule 33).
-func (p *Process) farewell() msg.Farewell {
-	m := msg.Farewell{Doubt: p.common.Doubt()}
-	for _, l := range p.locks {
-		m.Doubt = max(m.Doubt, l.holder.View().Doubt())
-	}
-	return m
 }
 
 // sayFarewell begins the handshake with peer i, if the link is up and that peer knows FAREWELL.
@@ -73,6 +64,7 @@ func (p *Process) receiveFarewell(from int, m msg.Farewell) {
 	p.site.NoteStop(from)
 	p.removeDeparted(from, m)
 	for _, l := range p.concerned(from) {
+		l.holder.CallAgain(from)
 		l.step(algo.Input{Kind: algo.Down, From: p.site.Names[from]})
 	}
 }

@@ -1,6 +1,7 @@
 package relay_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -78,6 +79,60 @@ func TestKeepsTokenFromStoppedPeer(t *testing.T) {
 		a.step(algo.Input{Kind: news, From: "c", Incarnation: 1})
 		if sent := a.step(algo.Input{Kind: algo.Release, Lock: "lock"}); has(sent, "token") {
 			t.Errorf("after %v, the owner sends %v", news, sent)
+		}
+	}
+}
+
+// takeOver lets a reader of a lock move to this peer.
+func (a *alone) takeOver(lock string, number algo.Token) {
+	ticket := algo.Ticket{Term: first(1, "b"), Number: number, Share: reader(), Key: 1, Move: 1}
+	a.step(algo.Input{Kind: algo.Resume, Lock: lock, Ticket: &ticket})
+	a.step(algo.Input{Kind: algo.Receive, Lock: lock, From: "b", Message: relay.Checked{Ticket: ticket, Verdict: algo.Valid}})
+	a.step(algo.Input{Kind: algo.Receive, Lock: lock, From: "c", Message: relay.Checked{Ticket: ticket, Verdict: algo.Valid}})
+}
+
+// FAREWELL vouches for every sharer that its sender has not let go, as far as its list has room (rule 54).
+func TestKeepsSharersThatWereLetGo(t *testing.T) {
+	const readers = 1100
+	a := newAlone("a", "b", "c")
+	for i := range algo.Token(readers) {
+		a.takeOver(fmt.Sprint("lock", i), 2*(i+1))
+	}
+	m := a.step(algo.Input{Kind: algo.Stop})[0].(relay.Farewell)
+	earlierRelease := relay.Farewell{Doubt: m.Doubt}
+
+	for i := range algo.Token(readers) {
+		lock, number := fmt.Sprint("lock", i), 2*(i+1)
+		if m.Vouches(lock, number) || earlierRelease.Vouches(lock, number) {
+			t.Fatalf("it vouches for reader %d of %s, which it has let go", number, lock)
+		}
+
+		listed := i >= readers-algo.Token(len(m.LetGo))
+		if m.Vouches(lock, number-1) != listed || m.Vouches("another", number) != listed {
+			t.Fatalf("beside reader %d of %s, it vouches for others: %t", number, lock, !listed)
+		}
+	}
+	if len(m.LetGo) != 1000 {
+		t.Errorf("it lists %d readers, want the highest 1000", len(m.LetGo))
+	}
+}
+
+// A void ticket stands for a LEFT, unless the hold was ended by force and may still be inside (rule 57).
+func TestKeepsRevokedSharerInside(t *testing.T) {
+	ticket := algo.Ticket{Term: first(1, "b"), Number: 3, Share: reader(), Key: 1, Move: 1}
+	gone := relay.Sharer{Number: 3, Peer: "c", Incarnation: 7, Share: reader(), Left: ttl}
+	for _, forced := range []bool{false, true} {
+		a := newAlone("a", "b", "c")
+		a.receive("b", relay.Check{Ticket: ticket, Revoke: true, Forced: forced})
+
+		sent := a.receive("b", relay.Call{Peer: gone.Peer, Wait: relay.Wait{Number: 3, Incarnation: 7}})
+		if has(sent, "left") == forced {
+			t.Errorf("forced: %t; the answer to a guest is %v", forced, sent)
+		}
+
+		a.getToken(algo.Share{}, gone)
+		if waits := !a.process.(algo.Leaser).Asks("lock").IsZero(); waits != forced {
+			t.Errorf("forced: %t; a writer at the voter itself waits: %t", forced, waits)
 		}
 	}
 }

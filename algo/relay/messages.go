@@ -40,15 +40,16 @@ type (
 
 // The parts of messages.
 type (
-	Term       = msg.Term
-	Lease      = msg.Lease
-	Life       = msg.Life
-	Served     = msg.Served
-	Sharer     = msg.Sharer
-	Recall     = msg.Recall
-	RecallKind = msg.RecallKind
-	Member     = msg.Member
-	Routine    = msg.Routine
+	Term        = msg.Term
+	Lease       = msg.Lease
+	Life        = msg.Life
+	Served      = msg.Served
+	Sharer      = msg.Sharer
+	Recall      = msg.Recall
+	RecallKind  = msg.RecallKind
+	Member      = msg.Member
+	Routine     = msg.Routine
+	Fingerprint = msg.Fingerprint
 )
 
 // The kinds of a Recall.

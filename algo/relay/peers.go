@@ -30,7 +30,7 @@ func (p *Process) link(in algo.Input) {
 	// A link that comes up during a stop needs the handshake, too. One that is down brings no echo.
 	p.links[i].up, p.links[i].awaited = in.Kind != algo.Down, false
 	if p.site.Stopped {
-		p.sayFarewell(i, p.farewell())
+		p.sayFarewell(i, p.common.Farewell())
 	}
 
 	if p.site.Peers[i].Up && p.site.Voters.Contains(i) {

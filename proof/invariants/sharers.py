@@ -57,7 +57,7 @@ def i6_left_is_true(p: Peer, h: Hold) -> None:
     if h.left:
         assert h.ended
     if was_let_go(p, h):
-        assert h.number <= p.doubt
+        assert h.number <= p.doubt and p.let_go[h]
 
 
 @claim

@@ -41,6 +41,7 @@ def let_go(p: Peer, h: Hold) -> None:
     """Rules 33 and 47: the peer stops renewing, for any reason. The program lives on."""
     require(p.stays[h])
     p.stays[h] = False
+    p.let_go[h] = True
     p.doubt = max(p.doubt, h.number)
     if obeys("rule 63: a peer enters with no number below one that it has let go"):
         bar(p, h.number)
@@ -76,7 +77,7 @@ def say_farewell(p: Peer, h: Hold) -> None:
 
 @step
 def owner_hears_left(k: Token, h: Hold) -> None:
-    """Rules 28 and 29."""
+    """Rules 28, 29 and 57. An unlock sends LEFT as it voids the ticket, so either may tell."""
     require(k.owned and h.left)
     k.lists[h] = False
 
@@ -158,7 +159,8 @@ def call_out(k: Token, h: Hold, q: Majority, questions: dict[Voter, Renew]) -> N
 def vouch(p: Peer, h: Hold) -> None:
     require(not p.stays[h], "rule 29: LEFT waits until the sharer has left")
     require(p.named[h], "rule 33: a peer vouches only for holds of its own incarnation")
-    require(h.number > p.doubt, "rule 33: a peer does not vouch for a hold that it let go")
+    kept = h.number > p.doubt or not p.let_go[h]  # LEFT goes by the doubt, FAREWELL by its list.
+    require(kept, "rule 33: a peer does not vouch for a hold that it let go")
     h.left = True
     if h.offered:
         h.ended = True

@@ -141,7 +141,7 @@ func (c *candidate) receiveVote(from int, m msg.Vote) {
 		c.ballots = make([]ballot, c.site.Voters.Span())
 	}
 	c.ballots[from] = ballot{offer: m.Offer, ceiling: m.Ceiling, deadline: c.site.DeadlineOf(m.Lease), memo: heard(c.site, from, m.Memo)}
-	c.sharers.Merge(c.site.Site, m.Inside...)
+	c.sharers.Merge(c.site, m.Inside...)
 }
 
 // receiveInquire gives a vote back. It stops counting the vote first, since the voter is free as

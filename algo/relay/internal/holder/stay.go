@@ -86,6 +86,7 @@ func (h *stays) leave(number algo.Token) {
 func (h *stays) letGo(number algo.Token) {
 	h.remove(number)
 	h.doubt = max(h.doubt, number)
+	h.owner.common.letGo.add(h.site.Name, number)
 	h.candidate.bar(number) // A stay with a lower number would lower the doubt.
 }
 

@@ -95,9 +95,6 @@ func (v View) Stays() iter.Seq[Stay] {
 	}
 }
 
-// Doubt returns the number up to which this peer vouches for no sharer, since it has let one go.
-func (v View) Doubt() algo.Token { return v.of.stays.doubt }
-
 // Carried describes a hold with a ticket.
 type Carried struct{ of *carried }
 

@@ -1,6 +1,12 @@
 package msg
 
-import "github.com/conchlock/conch/algo"
+import (
+	"encoding/binary"
+	"hash/fnv"
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
 
 // Life is one incarnation of a peer.
 type Life struct {
@@ -24,9 +30,37 @@ func (m Newborn) AppendFields(dst []algo.Field) []algo.Field {
 	return dst
 }
 
-// Farewell says that its sender stops. It stands for a LEFT for each of its sharers above Doubt,
-// whatever the lock.
-type Farewell struct{ Doubt algo.Token }
+// Farewell says that its sender stops. It stands for a LEFT for each sharer for which the sender
+// vouches, whatever the lock.
+type Farewell struct {
+	// Doubt is the highest number of a sharer that the sender has let go. It vouches for all above.
+	Doubt algo.Token
+	// If From is not 0, LetGo has every such sharer with at least that number, and the sender vouches
+	// for the others from that number on. Earlier releases neither set nor read these two fields.
+	From  algo.Token
+	LetGo []Fingerprint // sorted, and without duplicates
+}
+
+// Vouches reports whether the message says that a sharer of its sender is out.
+func (m Farewell) Vouches(lock string, number algo.Token) bool {
+	if number > m.Doubt {
+		return true
+	}
+
+	_, listed := slices.BinarySearch(m.LetGo, FingerprintOf(lock, number))
+	return m.From != 0 && number >= m.From && !listed
+}
+
+// Fingerprint stands for one hold of one lock. If two holds have the same one, a FAREWELL vouches for
+// neither, which only costs time.
+type Fingerprint uint64
+
+// FingerprintOf returns the fingerprint of a hold. It is part of the protocol, and must not change.
+func FingerprintOf(lock string, number algo.Token) Fingerprint {
+	hash := fnv.New64a()
+	_, _ = hash.Write(append(binary.BigEndian.AppendUint64(nil, uint64(number)), lock...)) // A hash never fails.
+	return Fingerprint(hash.Sum64() & uint64(algo.MaxTime))                                // No number in a message is larger.
+}
 
 // Kind implements algo.Message.
 func (Farewell) Kind() string { return "farewell" }

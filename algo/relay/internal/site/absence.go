@@ -42,13 +42,17 @@ func (l *Lock) keepFor(i int, o algo.Output) {
 
 var whyMissed = algo.Reason{Text: "tells a voter what has ended while it was stopped"}
 
-// endedBy returns the term or request whose end a message reports, if it reports one.
+// endedBy reports whether a message ends a request, a term or a sharer, and returns the stamp of that
+// request or term.
 func endedBy(m algo.Message) (ended algo.Stamp, isEnd bool) {
 	switch m := m.(type) {
 	case msg.Release:
 		return m.Term, true
 	case msg.Cancel:
 		return m.Stamp, true
+	case msg.Check:
+		// A sharer that has not moved needs none, since its peer can still vouch for it.
+		return m.Ticket.Term, m.Revoke && !m.Forced && m.Ticket.Move > 0
 	}
 	return algo.Stamp{}, false
 }
@@ -87,8 +91,11 @@ func (a *absence) append(e *Encoder) {
 		e.Text(o.Lock)
 		e.Stamp(ended)
 		e.Text(o.Message.Kind())
-		if m, ok := o.Message.(msg.Release); ok {
+		switch m := o.Message.(type) {
+		case msg.Release:
 			appendRelease(e, m)
+		case msg.Check:
+			e.Ticket(m.Ticket)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func (l *Sharers) Remove(number algo.Token) {
 // Merge adds the sharers of a message. The time that they have left is counted from now,
 // by a clock that may be slow: so it ends late, but never early (rule 34). No lease is longer
 // than a TTL, so quick handoffs do not add these allowances up.
-func (l *Sharers) Merge(at *Site, said ...msg.Sharer) {
+func (l *Sharers) Merge(at *Lock, said ...msg.Sharer) {
 	for _, s := range said {
 		if at.HasDeparted(s.Peer, s.Incarnation, s.Number) { // The message is older than that peer's FAREWELL (rule 54).
 			continue
@@ -113,7 +113,7 @@ func (l Sharers) Append(e *Encoder) {
 // departed is a FAREWELL as it arrived.
 type departed struct {
 	msg.Life
-	doubt algo.Token
+	said  msg.Farewell
 	until algo.Instant // It is kept at least until then, when its sharers have no time left.
 }
 
@@ -122,19 +122,19 @@ type departed struct {
 func (s *Site) NoteFarewell(from int, m msg.Farewell) {
 	kept := slices.DeleteFunc(slices.Clone(s.departed), func(d departed) bool { return d.until <= s.Now })
 	life := msg.Life{Peer: s.Names[from], Incarnation: s.Peers[from].Incarnation}
-	s.departed = append(kept, departed{life, m.Doubt, s.Now.Add(2 * s.Longest())})
+	s.departed = append(kept, departed{life, m, s.Now.Add(2 * s.Longest())})
 }
 
-// HasDeparted reports whether a FAREWELL has said that a sharer is out.
-func (s *Site) HasDeparted(peer algo.PeerName, incarnation algo.Incarnation, number algo.Token) bool {
-	return slices.ContainsFunc(s.departed, func(d departed) bool {
-		return d.Life == msg.Life{Peer: peer, Incarnation: incarnation} && number > d.doubt
+// HasDeparted reports whether a FAREWELL has said that a sharer of this lock is out.
+func (l *Lock) HasDeparted(peer algo.PeerName, incarnation algo.Incarnation, number algo.Token) bool {
+	return slices.ContainsFunc(l.departed, func(d departed) bool {
+		return d.Life == msg.Life{Peer: peer, Incarnation: incarnation} && d.said.Vouches(l.Name, number)
 	})
 }
 
 // RemoveDeparted removes the sharers that a FAREWELL has called out, and reports whether there
 // were any.
-func (l *Sharers) RemoveDeparted(at *Site) bool {
+func (l *Sharers) RemoveDeparted(at *Lock) bool {
 	before := len(*l)
 	*l = slices.DeleteFunc(*l, func(s Sharer) bool { return at.HasDeparted(s.Peer, s.Incarnation, s.Number) })
 	return len(*l) < before

@@ -126,7 +126,10 @@ func (s *Site) Append(e *Encoder) {
 	}
 	for _, d := range s.departed {
 		e.Text(string(d.Peer))
-		e.Numbers(int64(d.Incarnation), int64(d.doubt), int64(d.until))
+		e.Numbers(int64(d.Incarnation), int64(d.said.Doubt), int64(d.said.From), int64(d.until), int64(len(d.said.LetGo)))
+		for _, hold := range d.said.LetGo {
+			e.Numbers(int64(hold))
+		}
 	}
 	for i := range s.absences {
 		s.absences[i].append(e)

@@ -70,9 +70,9 @@ func (v *Voter) passCancel(from int, m msg.Cancel) {
 }
 
 // receiveCall passes a WAIT on to the incarnation whose hold it is about, and to no other. It answers
-// for one that has said FAREWELL.
+// for one that has said FAREWELL, and for a hold whose ticket an unlock has made void.
 func (v *Voter) receiveCall(from int, m msg.Call) {
-	if v.site.HasDeparted(m.Peer, m.Wait.Incarnation, m.Wait.Number) {
+	if v.site.HasDeparted(m.Peer, m.Wait.Incarnation, m.Wait.Number) || v.View().Unlocked(m.Wait.Number) {
 		v.site.Send(from, msg.Left{Number: m.Wait.Number}, whyForward)
 	} else if to := v.site.Index(m.Peer); v.site.MayCall(to, m.Wait.Incarnation) {
 		v.site.Send(to, m.Wait, whyForward)

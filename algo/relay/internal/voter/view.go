@@ -77,6 +77,21 @@ func (v View) Stub(t algo.Ticket) (algo.Stub, bool) {
 	return algo.Stub{}, false
 }
 
+// Unlocked reports whether the voter has heard that the program of a hold with a ticket is out. After a
+// forced end, the program may still be inside.
+func (v View) Unlocked(number algo.Token) bool {
+	stubs := &v.of.stubs
+	for _, stub := range stubs.list[stubs.first(number):] {
+		if stub.Number != number {
+			break
+		}
+		if stub.Void && !stub.Revoked {
+			return true
+		}
+	}
+	return false
+}
+
 // Stubs returns the voter's records of all tickets. The caller must not change them.
 func (v View) Stubs() []algo.Stub { return v.of.stubs.list }
 

@@ -159,7 +159,7 @@ func (v *Voter) receiveRelease(from int, m msg.Release) {
 	v.passRelease(m, unreached)
 	if v.vote.term == m.Term || v.site.Votes && v.vote.term.IsZero() {
 		// Sharers that rely on the term stay inside, so the next VOTE has to name them (rule 54).
-		v.ledger.Merge(v.site.Site, m.Inside...)
+		v.ledger.Merge(v.site, m.Inside...)
 	}
 	v.base = max(v.base, m.Number)
 	v.site.Queue.Serve(m.Served...)

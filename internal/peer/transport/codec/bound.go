@@ -29,6 +29,8 @@ func Bound(m algo.Message) int {
 		n += stampSize + len(m.Inside)*plainSize + recallSize(m.Memo)
 	case relay.Release:
 		n += (len(m.Served)+len(m.Unreached))*stampSize + len(m.Inside)*plainSize + ticketSize(m.Ticket)
+	case relay.Farewell:
+		n += len(m.LetGo) * numberSize
 	case relay.Took:
 		n += len(m.Served) * stampSize
 	case relay.Next, relay.Call:

@@ -276,6 +276,11 @@ func admit(c *Coder, m relay.Admit) relay.Admit {
 
 func farewell(c *Coder, m relay.Farewell) relay.Farewell {
 	number(c, 1, "doubt", &m.Doubt)
+	number(c, 2, "from", &m.From)
+	if (c.decodes && c.has(3)) || len(m.LetGo) > 0 {
+		required(c, 3, "let_go", &m.LetGo, packed)
+	}
+	sorted(c, "let_go", m.LetGo, itself)
 	return m
 }
 

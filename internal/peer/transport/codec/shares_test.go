@@ -42,7 +42,7 @@ func shareSamples() []node.Packet {
 	} {
 		packets = append(packets, node.Packet{Number: 1<<64 - 1, Time: algo.MaxTime, Lock: strings.Repeat("é", 100), Message: m, Upkeep: true})
 	}
-	return append(packets, node.Packet{Number: 1, Time: algo.MaxTime, Message: relay.Farewell{Doubt: most}})
+	return append(packets, node.Packet{Number: 1, Time: algo.MaxTime, Message: relay.Farewell{Doubt: most, From: most, LetGo: []relay.Fingerprint{0, relay.Fingerprint(most)}}})
 }
 
 // A holder that cannot be one is refused.
