@@ -52,6 +52,7 @@ func (s Suite) Run(t *testing.T) {
 		part("memos", s.memos)
 		part("shares", s.shares)
 		part("moves", s.moves)
+		part("restarts", s.restarts)
 		part("voters", s.voters)
 		part("tries", s.tries)
 		part("combined", s.combined)

@@ -18,6 +18,11 @@ func (s Suite) moves(t *testing.T) {
 	s.playTimed(t, "moves", sim.Timed.Moving, [...]uint64{Quick: 5, Brief: 2000, Usual: 2000, Deep: 200_000}[s.Effort])
 }
 
+// restarts plays runs with only clean stops, in which nobody may wait for a lease.
+func (s Suite) restarts(t *testing.T) {
+	s.playTimed(t, "restarts", sim.Timed.Restarting, [...]uint64{Quick: 5, Brief: 200, Usual: 600, Deep: 50_000}[s.Effort])
+}
+
 // voters plays such runs while voters, members and the TTL change.
 func (s Suite) voters(t *testing.T) {
 	s.playTimed(t, "voters", sim.Timed.Reconfiguring, [...]uint64{Quick: 5, Brief: 150, Usual: 150, Deep: 100_000}[s.Effort])

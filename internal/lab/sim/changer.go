@@ -3,8 +3,6 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
-	"time"
 
 	"github.com/conchlock/conch/algo"
 )
@@ -37,7 +35,6 @@ type changer struct {
 	*driver
 	quiet   bool
 	adoptAt [maxPeers]algo.Duration // when a peer that is behind adopts a later version
-	freeAt  [maxLocks]algo.Duration // since when a lock has been both free and wanted; 0: it is not
 }
 
 // round lets peers adopt and answer, chooses the next version if that is possible, and puts the next
@@ -109,16 +106,7 @@ func (c *changer) judge(e Event) {
 		}
 	}
 	// A program that unlocks during a move leaves its lease to the clock, with or without a change.
-	for l := 0; l < len(n.locks) && c.mover == nil; l++ {
-		wanted := slices.ContainsFunc(n.peers, func(p *local) bool { return p.phase[l] == waiting })
-		switch since := &c.freeAt[l]; {
-		case !wanted || len(n.holders(nil, l)) > 0:
-			*since = 0
-		case *since == 0:
-			*since = n.passed
-		case n.passed-*since > min(n.TTL, n.latest().Before)/4:
-			n.broken = fmt.Errorf("nothing but the configuration has changed, the lock has been free for %v, and %s",
-				time.Duration(n.passed-*since), n.waiters())
-		}
+	if c.mover == nil {
+		c.checkNoStall(min(n.TTL, n.latest().Before)/4, "nothing but the configuration has changed")
 	}
 }

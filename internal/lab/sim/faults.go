@@ -25,7 +25,9 @@ type fault struct {
 
 // nextFault puts the next fault on the agenda, if there are to be any.
 func (d *driver) nextFault() {
-	if d.plan.total() > 0 {
+	if d.restarting {
+		d.nextStop()
+	} else if d.plan.total() > 0 {
 		gap := 1 + d.rng.Int64N(2*int64(d.plan.gap)+1)
 		d.plan.next = d.net.passed + algo.Duration(gap)
 		d.agenda.set(d.failing(faultSlots), d.plan.next)
@@ -34,6 +36,10 @@ func (d *driver) nextFault() {
 
 // fail begins a fault, ends it, or draws the next one.
 func (d *driver) fail(slot int) {
+	if slot == faultSlots && d.restarting {
+		d.drawStop()
+		return
+	}
 	if slot == faultSlots {
 		d.nextFault()
 		d.drawFault()
@@ -127,6 +133,9 @@ func (d *driver) endFault(f *fault) {
 	switch ended.kind {
 	case Crashes, Stops, Wipes, Pauses:
 		d.resume(ended.peer, ended.kind)
+		if d.restarting {
+			d.nextStop()
+		}
 		return
 	}
 	for _, l := range ended.links {

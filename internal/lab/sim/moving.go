@@ -59,6 +59,9 @@ func newMover(d *driver, rolling bool) *mover {
 	if !rolling {
 		m.late = 15 * d.rng.IntN(3)
 	}
+	if d.restarting { // Programs only work and unlock, and move when their peer stops.
+		m.odds = [len(deedNames)]int{unlocks: 1 << d.rng.IntN(3), writes: m.odds[writes], reads: m.odds[reads]}
+	}
 	return m
 }
 
@@ -109,6 +112,9 @@ func (m *mover) choose(p *moverState) {
 	for k, odds := range m.odds {
 		what, i := deed(k), p.peer
 		if odds == 0 || m.rng.IntN(odds) > 0 || m.rolling && !served && (what == moves || what == letsGo) {
+			continue
+		}
+		if m.restarting && !p.carried { // No peer would hear an unlock, so the lease would have to run out.
 			continue
 		}
 		if what == moves || what >= repeats {

@@ -44,15 +44,16 @@ type Timed struct {
 	Invariant algo.Invariant
 	Admitted  *int // as in Config
 
-	// Only Swarm, Moving, Reconfiguring and Combined set the following.
+	// Only Swarm, Moving, Restarting, Reconfiguring and Combined set the following.
 
-	moving   bool // holds get tickets
-	rolling  bool // one peer fails at a time
-	quiet    bool // nothing fails while the configuration changes
-	uneven   bool // in the first act some messages take a fraction of Delay
-	unloaded bool // in the second act no caller asks again, which makes it far cheaper
-	tickets  bool // in the second act most holds end by a ticket
-	combined bool // callers try locks, disks fail, tokens are raised, and links sleep
+	moving     bool // holds get tickets
+	rolling    bool // one peer fails at a time
+	restarting bool // peers only stop in good order, one at a time
+	quiet      bool // nothing fails while the configuration changes
+	uneven     bool // in the first act some messages take a fraction of Delay
+	unloaded   bool // in the second act no caller asks again, which makes it far cheaper
+	tickets    bool // in the second act most holds end by a ticket
+	combined   bool // callers try locks, disks fail, tokens are raised, and links sleep
 }
 
 // Span is a range of durations.
@@ -164,6 +165,9 @@ func (t Timed) plan(rng *rand.Rand) timedPlan {
 		c.drawLegacy(t.Seed)
 		c.drawLinking(t.Seed)
 	}
+	if t.restarting {
+		c.Legacy = nil // Such a peer takes no part in the handshake of a stop.
+	}
 	if t.combined {
 		c.combine(t)
 	}
@@ -265,7 +269,7 @@ func (t Timed) play(noted bool) (Stats, *Failure) {
 		return stats, f
 	}
 	d := newDriver(n, rng, p.delay, p.load)
-	d.stats, d.plan, d.uneven, d.combined = &stats, &p.faults, t.uneven, t.combined
+	d.stats, d.plan, d.uneven, d.combined, d.restarting = &stats, &p.faults, t.uneven, t.combined, t.restarting
 	if noted {
 		n.seen = f.note
 	}
