@@ -70,6 +70,8 @@ var scripts = map[string]string{
 		"replace c; run; stop b; request a; run; + enters",
 	"a kept release names its sharers": "request d 1/2; run; request e 1/2; run; release e; stop c; run; stop e; run; replace c; run;" +
 		"late a-b d-b d-c; request b; run; - enters",
+	"a guest hears a carrier leave before the voters know of its token": "request d 1/2; run; program 1 issue d; run; request e; late e-a e-b e-c;" +
+		"deliver e a; deliver e b; deliver e c; run; + d receives wait; program 1 unlock; program 1 arrive d; run; + enters",
 	// The reader d relies on the votes of a and c, and the writer e gets that of b.
 	"a voter that stops hears an unknown sharer": "late d-b e-d; request d 1/2; run; program 1 issue d; run; request e; run;" +
 		"stop b; late e-d; run 3s; + b receives stay; replace b; run 30s; - enters",

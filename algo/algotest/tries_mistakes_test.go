@@ -114,4 +114,32 @@ var tryMistakes = []mistake{
 		new:  "",
 		by:   "keeps",
 	},
+	{
+		what: "y17 a STAY that had to wait is answered to a later incarnation",
+		in:   "relay/internal/voter/Voter.DropOld",
+		old:  "return d.from == i",
+		new:  "return d.from < 0",
+		by:   "keeps",
+	},
+	{
+		what: "y18 a STAY that had to wait is granted without a look at its ticket",
+		in:   "relay/internal/voter/Voter.receiveDeferred",
+		old:  "v.receiveStay(d.from, d.stay)",
+		new:  "v.ledger.grant(d.from, d.stay, &v.vote)",
+		by:   "keeps",
+	},
+	{
+		what: "y19 only a winner renews for the sharers of a voter that has stopped",
+		in:   "relay/internal/holder/owner.mayShutOut",
+		old:  " || o.site.HasAbsence()",
+		new:  "",
+		by:   "keeps",
+	},
+	{
+		what: "y20 a carrier does not tell a guest that has asked it",
+		in:   "relay/internal/holder/carried.unlock",
+		old:  " || slices.Contains(h.callers, i)",
+		new:  " || slices.Contains(h.callers, -1)",
+		by:   "script",
+	},
 }

@@ -107,3 +107,37 @@ func TestNewLinkSendsNoMessagePerHold(t *testing.T) {
 		}
 	}
 }
+
+// A reader of the stopped voter c moves to b, and needs the voter a. That has lent its vote to its own
+// writer, which has the token and waits for the reader. Neither may wait for a renewal (rule 31).
+func TestKeepsMovingSharerFromWaiting(t *testing.T) {
+	a := newAlone("a", "b", "c")
+	a.getToken(algo.Share{}, relay.Sharer{Number: 3, Peer: "c", Incarnation: 1, Share: reader(), Left: ttl})
+
+	ticket := algo.Ticket{Term: first(1, "b"), Number: 3, Share: reader(), Key: 1, Move: 1}
+	stay := relay.Stay{Term: ticket.Term, Number: 3, Share: reader(), Ticket: &ticket}
+	if sent := a.receive("b", stay); has(sent, "stayed") {
+		t.Fatalf("the vote has not named the reader, and the voter sends %v", sent)
+	}
+	if sent := a.receive("c", relay.Farewell{Doubt: 3}); !has(sent, "renew") || !has(sent, "stayed") {
+		t.Errorf("after FAREWELL, it sends %v", sent)
+	}
+}
+
+// A STAY that had to wait is judged when it is answered, and gets no answer for an earlier incarnation.
+func TestKeepsNoOutdatedStay(t *testing.T) {
+	ticket := algo.Ticket{Term: first(1, "b"), Number: 3, Share: reader(), Key: 1, Move: 1}
+	for name, meanwhile := range map[string]func(*alone){
+		"":                          func(*alone) {},
+		"its carrier has restarted": func(a *alone) { a.meetAgain("b") },
+		"its ticket is revoked":     func(a *alone) { a.receive("c", relay.Check{Ticket: ticket, Revoke: true, Forced: true}) },
+	} {
+		a := newAlone("a", "b", "c")
+		a.receive("c", relay.Request{Stamp: first(5, "c")})
+		a.receive("b", relay.Stay{Term: ticket.Term, Number: 3, Share: reader(), Ticket: &ticket})
+		meanwhile(a)
+		if sent := a.receive("c", relay.Cancel{Stamp: first(5, "c")}); has(sent, "stayed") != (name == "") {
+			t.Errorf("%s: when the vote ends, the voter sends %v", name, sent)
+		}
+	}
+}

@@ -102,7 +102,10 @@ def extend_stay(k: Token, h: Hold) -> None:
 
 @step
 def receive_stay(v: Voter, h: Hold, t: Term) -> None:
-    """Rules 30 to 33. STAY may come from any past sharer, and name any term that has won."""
+    """Rules 30 to 33. STAY may come from any past sharer, and name any term that has won.
+
+    It may also come at any time, which covers one that the voter has kept while its vote was sealed.
+    """
     require(h.shares and t.won)
     require(World.now >= v.abstains, "rule 33: a voter that abstains lets no sharer stay")
     if not knows(v, h):

@@ -159,13 +159,19 @@ func (h *stays) receiveStayed(from int, m msg.Stayed) {
 func (h *stays) receiveWait(from int, m msg.Wait) {
 	switch s := h.find(m.Number); {
 	case s != nil:
-		if !slices.Contains(s.callers, from) {
-			s.callers = append(slices.Clip(s.callers), from)
-		}
+		s.callers = withCaller(s.callers, from)
 		answerWait(h.site, from, m, s.share)
 	case h.hasLeft(m.Number, m.Incarnation):
 		h.sayLeft(from, m.Number, whyLeft)
 	}
+}
+
+// withCaller returns a list that has that peer. It does not change the given one, which clones share.
+func withCaller(callers []int, peer int) []int {
+	if slices.Contains(callers, peer) {
+		return callers
+	}
+	return append(slices.Clip(callers), peer)
 }
 
 // answerWait says at once that a sharer is inside, if the asker takes the lock for one of another

@@ -77,6 +77,9 @@ func (s *Site) ExpireAbsences() {
 	}
 }
 
+// HasAbsence reports whether a voter has stopped cleanly within the last TTL, and is not back yet.
+func (s *Site) HasAbsence() bool { return len(s.absences) > 0 }
+
 // findAbsence returns the position of peer i in s.absences, or -1.
 func (s *Site) findAbsence(i int) int {
 	return slices.IndexFunc(s.absences, func(a absence) bool { return a.voter == s.Names[i] })

@@ -62,6 +62,8 @@ func (v *Voter) ExpireVote() {
 // Act grants what a free voter can grant, or asks for its vote back if somebody else goes first. It
 // reports whether it has done anything.
 func (v *Voter) Act() bool {
+	v.receiveDeferred() // before the next vote shuts those sharers out again
+
 	switch first := v.site.Queue.Lowest(); {
 	case !v.lender.Grants(): // It has no vote, or abstains.
 		return false
