@@ -13,14 +13,11 @@ import (
 // Drain waits until no client relies on a hold any more: each has released its holds, or their
 // leases have ended. It does not wait for holds that were let go. If it takes long, it calls warn
 // once, with the holds that it waits for. Stop must have been called.
-//
-// Drain also waits for locks that were on their way to the requests that Stop has ended. A peer that
-// still runs passes such a lock on. Otherwise, all others would have to wait for its lease.
 func (t *Table) Drain(warn func(text string)) {
 	said := false
 	for {
 		t.mu.Lock()
-		until := t.settled
+		var until algo.Instant
 		for _, s := range t.byID {
 			for _, r := range s.requests {
 				if !r.letGo {
@@ -85,14 +82,13 @@ func (t *Table) Stop() {
 		for _, r := range s.requests {
 			calls = append(calls, r.waiting...)
 			r.waiting = nil
-			delaysStop := r.Ticket == "" || r.leaseEnd == 0 || t.ticketArrives(r) > now
-			if delaysStop {
+			cannotMoveYet := r.Ticket == "" || t.ticketArrives(r) > now
+			if r.leaseEnd != 0 && cannotMoveYet {
 				t.carried = now.Add(t.roundTrip())
 			}
 			if r.leaseEnd == 0 {
 				s.remove(r)
 				unleased[r] = s
-				t.settled = now.Add(t.roundTrip())
 			} else if r.Ticket != "" {
 				ticketed[r] = s
 			}
@@ -129,7 +125,7 @@ func (t *Table) ticketArrives(r *request) algo.Instant {
 // letGoForStop lets a hold go as soon as its client must have the ticket. A client that unlocks before
 // the ticket arrives can free the lock only at this peer, and only while this peer carries the hold.
 //
-// While other requests delay the stop by a round trip, the hold is still renewed. Its client may have no
+// While other holds delay the stop by a round trip, the hold is still renewed. Its client may have no
 // other peer, and then needs the whole lease for the restart.
 func (s *Session) letGoForStop(r *request) {
 	t := s.table

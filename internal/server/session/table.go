@@ -58,7 +58,6 @@ type Table struct {
 	waiting  int          // So many requests wait, at the gate or for their lock.
 	stopped  bool         // Stop was called.
 	movable  bool         // Holds could have tickets when Stop was called.
-	settled  algo.Instant // Until then, a lock may still arrive for a request that Stop has ended.
 	carried  algo.Instant // Until then, holds with tickets are renewed in spite of Stop.
 	outlived algo.Instant // No lease of a hold with a ticket lasts longer.
 }

@@ -34,8 +34,6 @@ type site struct {
 	locks    *client.Client // only looks at the locks
 	replicas []*replica     // those that have started and were not told to end
 
-	restarted time.Time // the latest restart of a peer
-
 	log     *os.File
 	unread  *bufio.Reader
 	partial string // the beginning of a line that is still being written
