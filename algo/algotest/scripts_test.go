@@ -19,6 +19,10 @@ const (
 	unlockAtE = "program 1 unlock; program 1 arrive e; run;"
 )
 
+// deferredAtB has a reader with a ticket at d. Voter b does not know it, and has voted for e, which has died.
+const deferredAtB = "late d-b; request d 1/2; run; program 1 issue d; run 30s;" +
+	"late d-b e-a e-c; request e; run; restart e; run; lose d b; late;"
+
 // twoWait has the voter a inside, while the guests d and e wait for a share.
 const twoWait = "request a; run; request d 1/3; run; request e 1/3; run;"
 
@@ -72,6 +76,12 @@ var scripts = map[string]string{
 		"late a-b d-b d-c; request b; run; - enters",
 	"a guest hears a carrier leave before the voters know of its token": "request d 1/2; run; program 1 issue d; run; request e; late e-a e-b e-c;" +
 		"deliver e a; deliver e b; deliver e c; run; + d receives wait; program 1 unlock; program 1 arrive d; run; + enters",
+	"a kept release forgets a sharer whose time has ended": "request d 1/2; run; request e 1/2; run; release e; stop c; run; stop e; run;" +
+		"restart d; run 11s; replace c; run; request c; run 4s; + enters",
+	"a kept release forgets a sharer whose peer has stopped": "request d 1/2; run; request e 1/2; run; release e; stop c; run; stop e; run;" +
+		"release d; stop d; run; replace d; run; replace c; run; request c; run; + enters",
+	"a deferred STAY outlives its carrier":        deferredAtB + "run 8s; restart d; run 5s; request b; run; - enters",
+	"a deferred STAY gives a dead sharer no time": deferredAtB + "run; late d-a d-b d-c a-d b-d c-d; run 12100ms; request b; run 1s; + enters",
 	// The reader d relies on the votes of a and c, and the writer e gets that of b.
 	"a voter that stops hears an unknown sharer": "late d-b e-d; request d 1/2; run; program 1 issue d; run; request e; run;" +
 		"stop b; late e-d; run 3s; + b receives stay; replace b; run 30s; - enters",

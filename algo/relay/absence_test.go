@@ -124,12 +124,13 @@ func TestKeepsMovingSharerFromWaiting(t *testing.T) {
 	}
 }
 
-// A STAY that had to wait is judged when it is answered, and gets no answer for an earlier incarnation.
+// A STAY that had to wait is judged when it is answered, and gets no answer if it is outdated (rule 31).
 func TestKeepsNoOutdatedStay(t *testing.T) {
 	ticket := algo.Ticket{Term: first(1, "b"), Number: 3, Share: reader(), Key: 1, Move: 1}
 	for name, meanwhile := range map[string]func(*alone){
 		"":                          func(*alone) {},
 		"its carrier has restarted": func(a *alone) { a.meetAgain("b") },
+		"it is old":                 func(a *alone) { a.pass(ttl / 5) },
 		"its ticket is revoked":     func(a *alone) { a.receive("c", relay.Check{Ticket: ticket, Revoke: true, Forced: true}) },
 	} {
 		a := newAlone("a", "b", "c")

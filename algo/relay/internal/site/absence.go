@@ -11,9 +11,16 @@ import (
 // incarnation restores the saved votes, so it must learn which of them have ended meanwhile (rule 65).
 type absence struct {
 	voter  algo.PeerName
-	knew   algo.Time     // It has heard of no request with a later stamp.
-	until  algo.Instant  // By then its saved votes have expired.
-	missed []algo.Output // to be sent to its next incarnation, in this order
+	knew   algo.Time    // It has heard of no request with a later stamp.
+	until  algo.Instant // By then its saved votes have expired.
+	missed []missed     // to be sent to its next incarnation, in this order
+}
+
+// missed is a message that is kept for a voter. It is never changed.
+type missed struct {
+	lock    string
+	message algo.Message
+	inside  Sharers // of a RELEASE, so that their time runs while the message is kept
 }
 
 // NoteStop counts the link to peer i as down, whatever the runtime says of it, because that
@@ -29,15 +36,20 @@ func (s *Site) NoteStop(i int) {
 
 // keepFor keeps a message for the next incarnation of peer i, if it may end a promise that the peer
 // has saved. So a lock that is first used during the absence leaves nothing here.
-func (l *Lock) keepFor(i int, o algo.Output) {
+func (l *Lock) keepFor(i int, m algo.Message) {
 	k := l.findAbsence(i)
-	ended, isEnd := endedBy(o.Message)
+	ended, isEnd := endedBy(m)
 	if k < 0 || !isEnd || ended.Time > l.absences[k].knew {
 		return
 	}
 
-	o.Kind, o.To, o.Lock, o.Upkeep, o.Why = algo.Send, l.Names[i], l.Name, true, whyMissed
-	l.absences[k].missed = append(l.absences[k].missed, o)
+	kept := missed{lock: l.Name, message: m}
+	if release, ok := m.(msg.Release); ok {
+		kept.inside.Merge(l, release.Inside...)
+		release.Inside = nil
+		kept.message = release
+	}
+	l.absences[k].missed = append(l.absences[k].missed, kept)
 }
 
 var whyMissed = algo.Reason{Text: "tells a voter what has ended while it was stopped"}
@@ -64,10 +76,32 @@ func (s *Site) EndAbsence(i int) {
 		return
 	}
 
-	if !s.Peers[i].Legacy { // It might not understand these messages.
-		s.Out = append(s.Out, s.absences[k].missed...)
-	}
+	list := s.absences[k].missed
 	s.absences = slices.Delete(s.absences, k, k+1)
+	if s.Peers[i].Legacy { // It might not understand these messages.
+		return
+	}
+
+	for _, kept := range list {
+		lock := Lock{Site: s, Name: kept.lock}
+		lock.Upkeep(i, kept.update(&lock), whyMissed)
+	}
+}
+
+// update returns the message as it is sent now. A RELEASE names the sharers that may still rely on its
+// term. The receiver has missed the news of the others, and would keep them for another TTL.
+func (m missed) update(at *Lock) algo.Message {
+	release, ok := m.message.(msg.Release)
+	if !ok {
+		return m.message
+	}
+
+	for _, s := range m.inside {
+		if s.Until > at.Now && !at.HasDeparted(s.Peer, s.Incarnation, s.Number) {
+			release.Inside = append(release.Inside, s.Report(at.Now))
+		}
+	}
+	return release
 }
 
 // ExpireAbsences forgets what was kept for voters whose saved votes have expired.
@@ -89,12 +123,14 @@ func (s *Site) findAbsence(i int) int {
 func (a *absence) append(e *Encoder) {
 	e.Text(string(a.voter))
 	e.Numbers(int64(a.knew), int64(a.until), int64(len(a.missed)))
-	for _, o := range a.missed {
-		ended, _ := endedBy(o.Message)
-		e.Text(o.Lock)
+	for _, kept := range a.missed {
+		ended, _ := endedBy(kept.message)
+		e.Text(kept.lock)
 		e.Stamp(ended)
-		e.Text(o.Message.Kind())
-		switch m := o.Message.(type) {
+		e.Text(kept.message.Kind())
+		kept.inside.Append(e)
+
+		switch m := kept.message.(type) {
 		case msg.Release:
 			appendRelease(e, m)
 		case msg.Check:
@@ -104,13 +140,9 @@ func (a *absence) append(e *Encoder) {
 }
 
 func appendRelease(e *Encoder, m msg.Release) {
-	e.Numbers(int64(m.Number), int64(len(m.Served)), int64(len(m.Inside)), int64(len(m.Unreached)))
+	e.Numbers(int64(m.Number), int64(len(m.Served)), int64(len(m.Unreached)))
 	for _, s := range m.Served {
 		e.Stamp(s)
-	}
-	for _, s := range m.Inside {
-		e.Text(string(s.Peer))
-		e.Numbers(int64(s.Number), int64(s.Incarnation), int64(s.Share.Take), int64(s.Share.Of), int64(s.Left))
 	}
 	for _, l := range m.Unreached {
 		e.Text(string(l.Peer))

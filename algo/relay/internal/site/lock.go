@@ -39,7 +39,7 @@ func (l *Lock) Post(to int, o algo.Output) {
 	case to == l.Me:
 		l.local.Receive(l.Me, o.Message)
 	case l.Peers[to].Stopped:
-		l.keepFor(to, o)
+		l.keepFor(to, o.Message)
 	case l.Peers[to].Incarnation != 0 && !l.spares(to, o.Message):
 		o.Kind, o.To = algo.Send, l.Names[to]
 		l.Emit(o)

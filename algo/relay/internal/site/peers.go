@@ -36,6 +36,11 @@ func (s *Site) Index(name algo.PeerName) int {
 	return -1
 }
 
+// LifeOf returns the incarnation of peer i with which this peer has had contact last.
+func (s *Site) LifeOf(i int) msg.Life {
+	return msg.Life{Peer: s.Names[i], Incarnation: s.Peers[i].Incarnation}
+}
+
 // Reaches reports whether the link to a peer is up, and the two are in the same version. Peers in
 // different versions count different majorities, so they treat their link as down (rule V4).
 func (s *Site) Reaches(i int) bool { return s.Peers[i].Up && s.Agrees(i) }

@@ -121,8 +121,7 @@ type departed struct {
 // still on their way (rule 54).
 func (s *Site) NoteFarewell(from int, m msg.Farewell) {
 	kept := slices.DeleteFunc(slices.Clone(s.departed), func(d departed) bool { return d.until <= s.Now })
-	life := msg.Life{Peer: s.Names[from], Incarnation: s.Peers[from].Incarnation}
-	s.departed = append(kept, departed{life, m, s.Now.Add(2 * s.Longest())})
+	s.departed = append(kept, departed{s.LifeOf(from), m, s.Now.Add(2 * s.Longest())})
 }
 
 // HasDeparted reports whether a FAREWELL has said that a sharer of this lock is out.

@@ -14,15 +14,6 @@ type ledger struct {
 	site *site.Lock
 	site.Sharers
 	denied denial
-	// deferred has the STAYs with tickets that the vote shuts out, at most one for each sharer. It is
-	// never changed, but replaced.
-	deferred []deferredStay
-}
-
-// deferredStay is a STAY as it arrived.
-type deferredStay struct {
-	from int
-	stay msg.Stay
 }
 
 // denial is what a voter has answered about sharers that are out. It binds the voter as long
@@ -131,37 +122,8 @@ func (v *Voter) receiveStay(from int, m msg.Stay) {
 	case v.latest.alone && m.Number < v.latest.number:
 		v.site.Upkeep(from, msg.Stayed{Number: m.Number, Lease: msg.Lease{Asked: m.Now}}, whyOver)
 	case m.Ticket != nil && v.vote.seals(m.Term) && v.ledger.Find(m.Number) == nil:
-		v.ledger.deferStay(from, m)
+		v.deferStay(from, m)
 	default:
 		v.ledger.grant(from, m, &v.vote)
-	}
-}
-
-// deferStay keeps a STAY until the vote is renewed or has ended. Its carrier would ask again only after
-// TTL/6, and a program that moves can neither go on nor unlock before it has an answer (rule 31).
-func (g *ledger) deferStay(from int, m msg.Stay) {
-	g.dropDeferred(func(d deferredStay) bool { return d.stay.Number == m.Number })
-	if len(g.deferred) < site.MaxInside {
-		g.deferred = append(slices.Clip(g.deferred), deferredStay{from, m})
-	}
-}
-
-func (g *ledger) dropDeferred(is func(deferredStay) bool) {
-	if slices.ContainsFunc(g.deferred, is) {
-		g.deferred = slices.DeleteFunc(slices.Clone(g.deferred), is)
-	}
-}
-
-// receiveDeferred handles the deferred STAYs as if they arrived now, once the vote shuts nobody out.
-func (v *Voter) receiveDeferred() {
-	sealed := !v.vote.term.IsZero() && !v.vote.renewed
-	if len(v.ledger.deferred) == 0 || sealed {
-		return
-	}
-
-	list := v.ledger.deferred
-	v.ledger.deferred = nil
-	for _, d := range list {
-		v.receiveStay(d.from, d.stay)
 	}
 }
