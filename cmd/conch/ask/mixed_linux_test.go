@@ -109,8 +109,7 @@ func TestLeaseIsExplainedInAMixedCluster(t *testing.T) {
 // lastUnnamedRelease is the last release that reports neither its number nor the machine of a client.
 const lastUnnamedRelease = "7bf24e81"
 
-// The status follows an upgrade, and mixed releases are no warning. A label hides no machine once the
-// holder's peer is upgraded.
+// The status follows an upgrade. A label hides no machine once the holder's peer is upgraded.
 func TestUpgradeCanBeConfirmed(t *testing.T) {
 	longtest.SkipUnlessDeep(t)
 	old, current, machines := buildRelease(t, lastUnnamedRelease), os.Args[0], newMachines(t)
@@ -119,18 +118,22 @@ func TestUpgradeCanBeConfirmed(t *testing.T) {
 	}
 	a, b := machines[0], machines[1]
 	a.await("status", "survives 1 failure")
-	a.await("status --check", "but peer b runs another release.")
-	b.await("status --check", "Peer b cannot tell the releases of the others.")
+	a.await("status", "but peer b runs another release.")
+	a.await("status --can-stop", "a can stop")
+	b.await("status", "Peer b cannot tell the releases of the others.")
 
-	holder, _ := conchtest.Holding(t, b.socket, "--label", "billing-1")
+	holder, input := conchtest.Holding(t, b.socket, "--label", "billing-1")
 	a.await("why x", "x is held by billing-1 for ")
+	_ = input.Close()
+	holder.Wait()
 
 	b.start(current)
-	a.await("why x", "x is held by billing-1 on "+label.Host()+" for ")
+	b.await("status", "survives 1 failure")
 	if out := a.await("status", "survives 1 failure"); strings.Count(out, " "+release.Number+" ") != 3 || strings.Contains(out, "another release") {
 		t.Errorf("after the upgrade, conch status prints\n%s", out)
 	}
-	_ = holder.Cmd.Process.Signal(syscall.SIGTERM)
+	conchtest.Holding(t, b.socket, "--label", "billing-1")
+	a.await("why x", "x is held by billing-1 on "+label.Host()+" for ")
 }
 
 // Each machine is rolled back in turn, changes the configuration, and is upgraded again. At no time

@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/text/release"
+	"github.com/conchlock/conch/view"
 )
 
 // The status has only what an operator acts on, and conch peers has the rest.
@@ -75,6 +76,10 @@ func TestOtherReleasesAreNamed(t *testing.T) {
 		}
 		if strings.Join(column, " ") != c.column || lines[4] != c.note {
 			t.Errorf("got\n%swant the releases %s, and the note %q", &out, c.column, c.note)
+		}
+		s.Health.Ready = true
+		if problems := s.Problems(new(view.View)); len(problems) > 0 {
+			t.Errorf("mixed releases cause %+v", problems)
 		}
 		if roll := RollOf(&s, time.Time{}); roll.Self.Release != c.a || roll.Others[0].Release != c.b {
 			t.Errorf("the JSON has %+v", roll)
