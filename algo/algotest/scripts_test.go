@@ -72,15 +72,15 @@ var scripts = map[string]string{
 		"replace d; request b; run; + enters",
 	"a voter learns of a release after its restart": ticketAtD + "stop c; run; program 1 unlock; program 1 arrive d; run; restart d;" +
 		"replace c; run; stop b; request a; run; + enters",
-	"a kept release names its sharers": "request d 1/2; run; request e 1/2; run; release e; stop c; run; stop e; run; replace c; run;" +
-		"late a-b d-b d-c; request b; run; - enters",
+	"a kept release names its sharers": "request d 1/2; run; request e 1/2; run; release e; stop b; stop c; run; stop e; run;" +
+		"replace b; replace c; run; late a-b; request b; run; - enters; release d; run; + enters",
 	"a guest hears a carrier leave before the voters know of its token": "request d 1/2; run; program 1 issue d; run; request e; late e-a e-b e-c;" +
 		"deliver e a; deliver e b; deliver e c; run; + d receives wait; program 1 unlock; program 1 arrive d; run; + enters",
 	"a kept release forgets a sharer whose time has ended": "request d 1/2; run; request e 1/2; run; release e; stop c; run; stop e; run;" +
 		"restart d; run 11s; replace c; run; request c; run 4s; + enters",
 	"a kept release forgets a sharer whose peer has stopped": "request d 1/2; run; request e 1/2; run; release e; stop c; run; stop e; run;" +
 		"release d; stop d; run; replace d; run; replace c; run; request c; run; + enters",
-	"a deferred STAY outlives its carrier":        deferredAtB + "run 8s; restart d; run 5s; request b; run; - enters",
+	"a deferred STAY outlives its carrier":        deferredAtB + "run 11s; restart d; run 1500ms; request b; run; - enters",
 	"a deferred STAY gives a dead sharer no time": deferredAtB + "run; late d-a d-b d-c a-d b-d c-d; run 12100ms; request b; run 1s; + enters",
 	// The reader d relies on the votes of a and c, and the writer e gets that of b.
 	"a voter that stops hears an unknown sharer": "late d-b e-d; request d 1/2; run; program 1 issue d; run; request e; run;" +

@@ -119,7 +119,7 @@ var tryMistakes = []mistake{
 		in:   "relay/internal/voter/Voter.receiveDeferred",
 		old:  " && v.site.LifeOf(from) == d.sender",
 		new:  "",
-		by:   "keeps script",
+		by:   "script",
 	},
 	{
 		what: "y18 a STAY that had to wait is granted without a look at its ticket",

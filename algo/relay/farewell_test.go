@@ -75,10 +75,13 @@ func TestKeepsTokenFromStoppedPeer(t *testing.T) {
 		a := newAlone("a", "b", "c")
 		a.getToken(algo.Share{})
 		a.receive("c", relay.Request{Stamp: first(5, "c")})
+		a.receive("b", relay.Request{Stamp: first(6, "b"), Now: 66})
 		a.receive("c", relay.Farewell{})
 		a.step(algo.Input{Kind: news, From: "c", Incarnation: 1})
-		if sent := a.step(algo.Input{Kind: algo.Release, Lock: "lock"}); has(sent, "token") {
-			t.Errorf("after %v, the owner sends %v", news, sent)
+
+		sent := a.step(algo.Input{Kind: algo.Release, Lock: "lock"})
+		if !has(sent, "token") || sent[0].(relay.Token).Lease.Asked != 66 {
+			t.Errorf("after %v, the owner sends %v, want the token for b", news, sent)
 		}
 	}
 }
