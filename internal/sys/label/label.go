@@ -15,6 +15,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/sys/accounts"
+	"github.com/conchlock/conch/internal/text/labelparts"
 )
 
 // Default returns the label of this process, such as "deploy@web1 (process 4711, worker)".
@@ -49,9 +50,6 @@ func UserAtHost() string {
 	return userName() + "@" + cmp.Or(host, "unknown")
 }
 
-// maxHost is the longest name of a machine that is shown, in bytes. Linux has the same limit.
-const maxHost = 64
-
 // Host returns the name of this machine or container, or "" if the system does not tell.
 func Host() string {
 	host, _ := os.Hostname()
@@ -60,7 +58,7 @@ func Host() string {
 
 // CleanHost makes the name of a machine short and printable, so that an odd name never costs a lock.
 func CleanHost(name string) string {
-	return strings.TrimSpace(shorten(Printable(name), maxHost))
+	return strings.TrimSpace(shorten(Printable(name), labelparts.MaxHost))
 }
 
 // userName returns the user's ID if the account has no name, as is common in containers.

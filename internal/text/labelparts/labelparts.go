@@ -31,6 +31,9 @@ func (p Parts) MayName(program string) bool {
 	return p.Program == program || !p.Whole && strings.HasPrefix(program, p.Program)
 }
 
+// MaxHost is the longest name of a machine that is shown, in bytes. Linux has the same limit.
+const MaxHost = 64
+
 // HostOf returns the machine of a caller: the one that it has named or, failing that, the one in its
 // default label. It returns "" if the caller has said neither.
 func HostOf(label, named string) string {
@@ -38,15 +41,25 @@ func HostOf(label, named string) string {
 	if named != "" || !strings.Contains(label, " (process") {
 		return named
 	}
-	by, _ := Of(label)
+
+	// The label of a reservation begins with its owner, which can be any text.
+	parts := strings.Split(label, " from ")
+	by, _ := Of(parts[len(parts)-1])
+
+	// A user's own label can end like a default one, as in "refund for bob@example.org (process 17)".
+	isDefault := by.Who == by.User+"@"+by.Host && by.Program != ""
+	if !isDefault || len(by.Host) > MaxHost {
+		return ""
+	}
 	return by.Host
 }
 
 // On names a caller and its machine, as in "request 17 on web1". Either may be empty. It leaves out the
 // machine if the label is that name, or already has it after an @.
 func On(label, host string) string {
+	isInLabel := strings.Contains(label+" ", "@"+host+" ") || strings.Contains(label, "@"+host+",")
 	switch {
-	case host == "", label == host, strings.Contains(label+" ", "@"+host+" "):
+	case host == "", label == host, isInLabel:
 		return label
 	case label == "":
 		return "a client on " + host

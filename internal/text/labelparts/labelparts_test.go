@@ -1,6 +1,9 @@
 package labelparts
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestOf(t *testing.T) {
 	for label, want := range map[string]Parts{
@@ -33,6 +36,10 @@ func TestHostOf(t *testing.T) {
 		{"me@büro-1 (process 7, sh)", "", "büro-1"},
 		{"build-17 from me@web2 (process 7, sh)", "", "web2"},
 		{"mail to me@example.org", "", ""},
+		{"refund for bob@example.org (process 17, sh)", "", ""},
+		{"mail from bob@example.org (process 17)", "", ""},
+		{"ci@gitlab (process 5, deploy) from me@web2 (process 7, sh)", "", "web2"},
+		{"me@" + strings.Repeat("x", MaxHost+1) + " (process 7, sh)", "", ""},
 		{"request 17", "", ""},
 	} {
 		if got := HostOf(c.label, c.named); got != c.want {
@@ -49,6 +56,7 @@ func TestOn(t *testing.T) {
 		{"", "", ""},
 		{"web1", "web1", "web1"},
 		{"me@web1", "web1", "me@web1"},
+		{"me@web1, after 1s: exit code 1", "web1", "me@web1, after 1s: exit code 1"},
 		{"me@web1 (process 7, sh)", "web1", "me@web1 (process 7, sh)"},
 		{"me@web10", "web1", "me@web10 on web1"},
 		{"backup of web1", "web1", "backup of web1 on web1"},
