@@ -142,3 +142,18 @@ func TestKeepsNoOutdatedStay(t *testing.T) {
 		}
 	}
 }
+
+// The RENEW of an earlier owner does not hide the guest that has the token now (rule 57).
+func TestKeepsOwnerAfterLateRenew(t *testing.T) {
+	a, term := newAloneAmong("a", true, "b", "c"), first(1, "b")
+	for _, guest := range []algo.PeerName{"d", "e"} {
+		a.step(algo.Input{Kind: algo.Contact, From: guest, Incarnation: 1})
+	}
+	a.receive("b", relay.Renew{Term: term, Number: 1})
+	a.receive("e", relay.Took{Term: term, Number: 3})
+	a.receive("d", relay.Renew{Term: term, Number: 3})
+
+	if owner, _ := a.process.(algo.Leaser).Lent("lock"); owner != "e" {
+		t.Errorf("the voter takes %s for the owner, want e", owner)
+	}
+}

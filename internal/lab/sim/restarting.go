@@ -20,7 +20,7 @@ func (t Timed) Restarting() Timed {
 	t.Memos, t.Shares = t.Memos && rng.IntN(3) == 0, t.Shares && rng.IntN(2) == 0
 	t.restarting, t.unloaded, t.Faults, t.Length = true, true, t.Faults&Stops, 4*t.TTL
 	t.moving = rng.IntN(3) > 0
-	t.rolling = t.moving
+	t.rolling, t.uneven = t.moving, rng.IntN(2) == 0
 
 	t.Delay = Span{t.TTL / 4000, t.TTL / 400}
 	t.Load = Load{Think: Span{0, t.TTL / 4 >> rng.IntN(4)}, Work: Span{t.TTL / 400, t.TTL / 16 >> rng.IntN(3)}}

@@ -208,6 +208,15 @@ func (v *Voter) receiveRenew(from int, m msg.Renew) {
 	}
 }
 
+// noteRenewer takes the sender of a renewal for the owner, unless a later owner has said TOOK. What
+// the voter passes on would otherwise go to a peer that no longer has the token (rules 56 and 57).
+func (v *vote) noteRenewer(c claim) {
+	overtaken := v.took != 0 && c.number <= v.took && v.owner >= 0
+	if !overtaken {
+		v.owner = c.from
+	}
+}
+
 // renewVote accepts a renewal. Its number may be below the base, which rises whenever a vote
 // expires here, even if a majority of other voters has kept that term alive (rule 4).
 func (v *Voter) renewVote(c claim, m msg.Renew) {
@@ -217,7 +226,8 @@ func (v *Voter) renewVote(c claim, m msg.Renew) {
 	}
 	v.vote.expiry = max(v.vote.expiry, v.site.Now.Add(v.site.TTL)) // The TTL may have fallen since the last promise.
 	v.vote.ceiling = max(v.vote.ceiling, c.number+msg.Block)
-	v.vote.renewed, v.vote.owner = true, c.from
+	v.vote.renewed = true
+	v.vote.noteRenewer(c)
 	v.vote.move = max(v.vote.move, c.move)
 	v.lender.promise(v.vote.ceiling)
 	v.site.Upkeep(c.from, msg.Renewed{
