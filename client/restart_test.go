@@ -3,6 +3,8 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
 func unlock(t *testing.T, hold *conch.Hold) {
@@ -151,4 +154,40 @@ func restartBetweenReaderAndWriter(t *testing.T, pause time.Duration) {
 	<-leaseEnds
 	world.SetCut("b", "c", false)
 	<-done
+}
+
+// A vote that stays with an ended term shows only when its voter is needed. So after many quick restarts
+// of peers whose locks are contested, each pair of voters must grant every lock at once.
+func TestQuickRestartsLeaveNoStaleVote(t *testing.T) {
+	for seed := range longtest.Rounds[uint64](1, 10, 200) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { restartQuickly(t, rand.New(rand.NewPCG(seed, 0))) })
+		})
+	}
+}
+
+func restartQuickly(t *testing.T, random *rand.Rand) {
+	load := rollingLoad{names: 30, longest: time.Millisecond, embedded: true}
+	cluster, replicas, _ := load.found(t)
+	stop := load.start(t, cluster, replicas, random)
+	for name := range strings.FieldsSeq(strings.Repeat("a b c ", 10)) {
+		<-time.After(time.Duration(random.IntN(300)) * time.Millisecond)
+		cluster.Restart(name)
+		cluster.Settle()
+	}
+	stop()
+
+	for _, pair := range [][2]string{{"a", "b"}, {"b", "c"}, {"c", "a"}} {
+		away, asks := pair[0], pair[1]
+		cluster.Stop(away)
+		for i := range load.names {
+			hold, err := cluster.Peer(asks).Mutex(fmt.Sprint("x", i)).Lock(t.Context(), conch.WithWait(stall))
+			if err != nil {
+				t.Fatalf("without %s: %v", away, err)
+			}
+			unlock(t, hold)
+		}
+		cluster.Restart(away)
+		cluster.Settle()
+	}
 }

@@ -102,21 +102,7 @@ func (l rollingLoad) found(t *testing.T) (cluster *conchtest.Cluster, replicas [
 func (l rollingLoad) roll(t *testing.T, random *rand.Rand) {
 	t.Helper()
 	cluster, replicas, restarts := l.found(t)
-	world, toClients := env.Open(cluster), time.Duration(random.IntN(30))*time.Millisecond
-	world.Delay(time.Millisecond, 20*time.Millisecond)
-	world.DelayClients(func(string) time.Duration { return toClients })
-
-	serving, stop := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	for _, peers := range replicas {
-		at := func() conch.Locks { return cluster.Peer(peers[:1]) }
-		if !l.embedded {
-			remote := cluster.Client(peers, func(c *client.Config) { c.Eager = l.eager })
-			at = func() conch.Locks { return remote }
-		}
-		own := rand.New(rand.NewPCG(random.Uint64(), 0))
-		running.Go(func() { l.serve(serving, t, at, own) })
-	}
+	stop := l.start(t, cluster, replicas, random)
 
 	// Some peers are down for longer than a request may wait, so that a stale vote shows.
 	for name := range strings.FieldsSeq(restarts) {
@@ -128,7 +114,31 @@ func (l rollingLoad) roll(t *testing.T, random *rand.Rand) {
 	}
 	<-time.After(time.Second)
 	stop()
-	running.Wait()
+}
+
+// start slows the network down, and lets the replicas work until stop is called.
+func (l rollingLoad) start(t *testing.T, cluster *conchtest.Cluster, replicas []string, random *rand.Rand) (stop func()) {
+	t.Helper()
+	world, toClients := env.Open(cluster), time.Duration(random.IntN(30))*time.Millisecond
+	world.Delay(time.Millisecond, 20*time.Millisecond)
+	world.DelayClients(func(string) time.Duration { return toClients })
+
+	serving, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	for _, peers := range replicas {
+		at := func() conch.Locks { return cluster.Peer(peers[:1]) }
+		if !l.embedded {
+			remote := cluster.Client(peers, func(c *client.Config) { c.Eager = l.eager })
+			at = func() conch.Locks { return remote }
+		}
+		own := rand.New(rand.NewPCG(random.Uint64(), 0))
+		running.Go(func() { l.serve(serving, t, at, own) })
+	}
+
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // serve takes locks until serving ends, and reports the first request that stalls or fails.

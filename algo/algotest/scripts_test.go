@@ -60,7 +60,7 @@ var scripts = map[string]string{
 	"late writes reach one voter": ticketAtD + "late d-a d-b e-c;" + strings.Repeat("program 1 write; program 1 arrive d;", 300) + "run;" +
 		movedToE + writeAtE + "late;" + unlockAtE + "request c; run 30s; read c; + sees 301",
 
-	"a sharer stops with the token": "request d 1/2; run; request e 1/2; run; release e; replace e; deliver e a; deliver e b; run;" +
+	"a sharer stops with the token": "request d 1/2; run; request e 1/2; run; release e; stop e; run; replace e; run;" +
 		"request b 1/2; run; + enters; release b; request b; run 30s; - enters",
 	"a sharer stops after the token has left": "request a 1/2; run; request b 1/2; run; release a; replace a; deliver a b; run;" +
 		"release b; request b; + enters",

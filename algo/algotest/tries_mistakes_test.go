@@ -142,4 +142,11 @@ var tryMistakes = []mistake{
 		new:  " || slices.Contains(h.callers, -1)",
 		by:   "script",
 	},
+	{
+		what: "y21 a RENEW after the RELEASE of its term ties up the vote",
+		in:   "relay/internal/voter/Voter.receiveRenew",
+		old:  "case m.Term == v.ended.term:",
+		new:  "case false:",
+		by:   "keeps",
+	},
 }

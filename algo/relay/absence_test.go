@@ -3,6 +3,7 @@ package relay_test
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/algo"
@@ -155,5 +156,48 @@ func TestKeepsOwnerAfterLateRenew(t *testing.T) {
 
 	if owner, _ := a.process.(algo.Leaser).Lent("lock"); owner != "e" {
 		t.Errorf("the voter takes %s for the owner, want e", owner)
+	}
+}
+
+// A term can end as soon as its token arrives, and the RELEASE can overtake what the winner has sent
+// before. That must tie up no vote (rule 65).
+func TestKeepsVoteFreeAfterRelease(t *testing.T) {
+	term := first(1, "b")
+	ends := map[string][]algo.Message{
+		"a stop":   {relay.Farewell{}, relay.Release{Term: term, Number: 2, Served: relay.Served{term}}},
+		"a ticket": {relay.Release{Term: term, Number: 2, Ticket: &algo.Ticket{Term: term, Number: 2, Key: 7}}},
+	}
+	for cause, end := range ends {
+		for _, late := range []algo.Message{relay.Renew{Term: term, Number: 1}, relay.Request{Stamp: term}} {
+			a := newAlone("a", "b", "c")
+			for _, m := range end {
+				a.receive("c", m)
+			}
+			a.receive("b", late)
+			if sent := a.receive("b", relay.Request{Stamp: first(9, "b")}); len(sent) != 1 || sent[0].(relay.Vote).Term == term {
+				t.Errorf("after %s and a late %s, the answer to a request is %v", cause, late.Kind(), sent)
+			}
+
+			a.pass(3 * ttl)
+			a.step(algo.Input{Kind: algo.Tick})
+			if wake := a.process.Wake(); wake != algo.Never {
+				t.Errorf("after %s, the lock is still in memory", cause)
+			}
+		}
+	}
+}
+
+// FAREWELL goes before the RELEASEs of a stop, so that no backlog delays the handshake (rule 54).
+func TestKeepsFarewellFirst(t *testing.T) {
+	a := newAlone("a", "b", "c")
+	a.getToken(algo.Share{})
+	a.step(algo.Input{Kind: algo.Release, Lock: "lock"})
+
+	var kinds []string
+	for _, m := range a.step(algo.Input{Kind: algo.Stop}) {
+		kinds = append(kinds, m.Kind())
+	}
+	if got, want := strings.Join(kinds, " "), "farewell probe farewell probe release release"; got != want {
+		t.Errorf("it sends %s, want %s", got, want)
 	}
 }

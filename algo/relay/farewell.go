@@ -18,14 +18,22 @@ const lastRound = math.MaxUint64
 // are promises, and go to the next incarnation.
 func (p *Process) stop() {
 	p.site.Stopped = true
+	earlier := p.site.Out
+	p.site.Out = nil
 	for _, l := range p.sorted() {
 		l.step(algo.Input{Kind: algo.Stop})
 	}
+	aboutLocks := p.site.Out
 
+	// FAREWELL lists what those steps have let go, but is sent before their messages. So the echo does
+	// not wait for these, and voters know that a RELEASE comes from a peer that has stopped (rule 65).
+	p.site.Out = earlier
 	m := p.common.Farewell()
 	for i := range p.links {
 		p.sayFarewell(i, m)
 	}
+	p.site.Out = append(p.site.Out, aboutLocks...)
+
 	p.removeDeparted(p.site.Me, m) // The next incarnation could not vouch for the sharers in a saved ledger.
 }
 

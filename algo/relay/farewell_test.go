@@ -35,7 +35,7 @@ func TestKeepsSharer(t *testing.T) {
 // lastProbe stops the peer, and returns the echo that ends its handshake.
 func (a *alone) lastProbe() relay.Probe {
 	sent := a.step(algo.Input{Kind: algo.Stop})
-	echo := sent[len(sent)-1].(relay.Probe)
+	echo := sent[1].(relay.Probe)
 	echo.Echo = true
 	return echo
 }

@@ -29,6 +29,13 @@ type claim struct {
 	site.Receipt
 }
 
+// ended is the latest term whose RELEASE may have overtaken the RENEW of an earlier owner. That RENEW
+// would tie up the vote for a TTL (rule 65).
+type ended struct {
+	term msg.Term
+	keep algo.Instant // The lock stays in memory until then.
+}
+
 // entry is an entry of this peer. Its number was confirmed by a majority, so all numbers of later
 // terms are higher.
 type entry struct {
@@ -178,6 +185,13 @@ func (v *Voter) receiveRelease(from int, m msg.Release) {
 		v.base = max(v.base, msg.Usable(v.vote.ceiling))
 	}
 	v.endVote(m.Term)
+
+	// A stop or a ticket can end a term as soon as its token arrives. Otherwise the token lingers first.
+	if v.site.Peers[from].Stopped {
+		v.ended = ended{term: m.Term, keep: v.site.Now.Add(v.site.TTL / 4)}
+	} else if m.Ticket != nil { // Its stub keeps the lock in memory.
+		v.ended.term = m.Term
+	}
 }
 
 func (v *Voter) endVote(term msg.Term) {
@@ -198,6 +212,7 @@ func (v *Voter) receiveRenew(from int, m msg.Renew) {
 	case !v.stubs.admit(from, m.Ticket):
 	case v.latest.after(m.Term, m.Number):
 		v.site.Upkeep(from, msg.Renewed{Term: m.Term, Lease: msg.Lease{Asked: m.Now}, Now: v.site.Now}, whyOver)
+	case m.Term == v.ended.term: // The RELEASE of a later owner has overtaken it.
 	case v.lender.Grants() && (v.vote.term.IsZero() || v.vote.term == m.Term): // It is free, or supports that term.
 		if !v.trusts(from, m) {
 			m.Memo = nil
