@@ -151,12 +151,21 @@ func BenchmarkHeld(b *testing.B) {
 
 // BenchmarkUsed is 100,000 locks that were used once at one of three peers: entries
 // a second, and what memory is left when all is quiet. Run it with -benchtime 1x.
-func BenchmarkUsed(b *testing.B) {
+func BenchmarkUsed(b *testing.B) { useLocks(b, func([]*node.Node) {}) }
+
+// BenchmarkUsedWithoutVoter is BenchmarkUsed just after one of the three peers has stopped cleanly.
+func BenchmarkUsedWithoutVoter(b *testing.B) {
+	useLocks(b, func(nodes []*node.Node) { _ = nodes[2].Close() }) // It has no disk that could fail.
+}
+
+// useLocks uses many new locks, after it has called prepare with the peers.
+func useLocks(b *testing.B, prepare func([]*node.Node)) {
 	const locks = 100_000
 	for range b.N {
 		nodes, _ := startNodes(b, 3, manyTTL)
 		acquire(b, nodes[0], 100, 10, "warm", true)
 		<-time.After(2 * manyTTL)
+		prepare(nodes)
 		before, start := live(), time.Now()
 		acquire(b, nodes[0], locks, 64, "lock", true)
 		took := time.Since(start)

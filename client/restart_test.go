@@ -30,7 +30,8 @@ func TestStopIsBounded(t *testing.T) {
 				cluster := conchtest.New(t, 3, func(c *conch.Config) { c.TTL = ttl })
 				env.Open(cluster).Delay(10*time.Millisecond, 10*time.Millisecond)
 				if silent {
-					env.Open(cluster).SetCut("a", "c", true)
+					env.Open(cluster).CutOneWay("a", "c", true)
+					env.Open(cluster).CutOneWay("c", "a", true)
 				}
 
 				began := time.Now()
