@@ -167,12 +167,14 @@ func TestKeepsVoteFreeAfterRelease(t *testing.T) {
 		"a stop":   {relay.Farewell{}, relay.Release{Term: term, Number: 2, Served: relay.Served{term}}},
 		"a ticket": {relay.Release{Term: term, Number: 2, Ticket: &algo.Ticket{Term: term, Number: 2, Key: 7}}},
 	}
+	earlier := relay.Release{Term: first(1, "a"), Number: 1, Ticket: &algo.Ticket{Term: first(1, "a"), Number: 1, Key: 6}}
 	for cause, end := range ends {
 		for _, late := range []algo.Message{relay.Renew{Term: term, Number: 1}, relay.Request{Stamp: term}} {
 			a := newAlone("a", "b", "c")
 			for _, m := range end {
 				a.receive("c", m)
 			}
+			a.receive("b", earlier)
 			a.receive("b", late)
 			if sent := a.receive("b", relay.Request{Stamp: first(9, "b")}); len(sent) != 1 || sent[0].(relay.Vote).Term == term {
 				t.Errorf("after %s and a late %s, the answer to a request is %v", cause, late.Kind(), sent)

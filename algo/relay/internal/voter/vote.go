@@ -32,8 +32,9 @@ type claim struct {
 // ended is the latest term whose RELEASE may have overtaken the RENEW of an earlier owner. That RENEW
 // would tie up the vote for a TTL (rule 65).
 type ended struct {
-	term msg.Term
-	keep algo.Instant // The lock stays in memory until then.
+	term   msg.Term
+	number algo.Token   // as in its RELEASE
+	keep   algo.Instant // The lock stays in memory until then.
 }
 
 // entry is an entry of this peer. Its number was confirmed by a majority, so all numbers of later
@@ -185,12 +186,21 @@ func (v *Voter) receiveRelease(from int, m msg.Release) {
 		v.base = max(v.base, msg.Usable(v.vote.ceiling))
 	}
 	v.endVote(m.Term)
+	v.noteEnd(from, m)
+}
 
-	// A stop or a ticket can end a term as soon as its token arrives. Otherwise the token lingers first.
-	if v.site.Peers[from].Stopped {
-		v.ended = ended{term: m.Term, keep: v.site.Now.Add(v.site.TTL / 4)}
-	} else if m.Ticket != nil { // Its stub keeps the lock in memory.
-		v.ended.term = m.Term
+// noteEnd remembers a term that a stop or a ticket has ended. These can end it as soon as its token
+// arrives, while a token that nobody wants lingers first. A ticket's stub keeps the lock in memory.
+func (v *Voter) noteEnd(from int, m msg.Release) {
+	stopped := v.site.Peers[from].Stopped
+	if stopped {
+		v.ended.keep = v.site.Now.Add(v.site.TTL / 4)
+	}
+
+	// An owner repeats the RELEASE of the term before its own, just ahead of its RENEW (rule 45).
+	latest := m.Number >= v.ended.number
+	if latest && (stopped || m.Ticket != nil) {
+		v.ended.term, v.ended.number = m.Term, m.Number
 	}
 }
 
