@@ -64,6 +64,7 @@ func inheritPast(disk Disk, present keys) []string {
 	var old keys
 	data, _ := os.ReadFile(filepath.Join(string(dir), File+aside))
 	_ = json.Unmarshal(data, &old)
+	old.Authorities = slices.DeleteFunc(old.Authorities, func(ca privateKey) bool { return ca == privateKey{} }) // It did not decode.
 	contents, _ := state.InspectFile(filepath.Join(string(dir), statedir.DamagedStateFile))
 
 	return addPast(old.past(), []algo.Key{contents.Record.Configuration.CA}, "")
