@@ -19,6 +19,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
+	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/longtest"
@@ -77,7 +78,7 @@ func TestLockExitCodes(t *testing.T) {
 		{"x --wait -1s -- true", exit.Misused, "", "--wait -1s: it cannot be negative"},
 		{"x --wait 1s --try -- true", exit.Misused, "", "--try and --wait contradict each other"},
 		{"x --code-lost 256 -- true", exit.Misused, "", "an exit code must be from 0 to 255"},
-		{"x --label of\xff\na\x1bfile --shell -- " + self + " locks | grep -o of.*", 0, "of? a file\n", ""},
+		{"x --label of\xff\na\x1bfile --shell -- " + self + " locks | grep -o of.*", 0, "of? a file on " + label.Host() + "\n", ""},
 		{"x --label " + strings.Repeat("x", 201) + " -- true", exit.Misused, "", "--label"},
 		{"x --kill-after -1s -- true", exit.Misused, "", "--kill-after -1s"},
 		{"x --addr unix:/nowhere -- true", exit.NoPeer, "", "no peer answers at unix:/nowhere: start one with conch peer"},
