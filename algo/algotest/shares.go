@@ -15,6 +15,7 @@ func (s Suite) shares(t *testing.T) {
 			s.play(t, "shares", sim.Random{Seed: seed, Shares: true, Open: seed%4 == 3})
 		}
 	})
+	t.Run("unknown sharer", s.unknownSharer)
 	t.Run("admit", s.admissions)
 	t.Run("admit and move", s.timedAdmissions)
 	t.Run("timed", func(t *testing.T) {
@@ -27,6 +28,18 @@ func (s Suite) shares(t *testing.T) {
 	t.Run("explore", func(t *testing.T) {
 		explore(t, "shares", s.shareExplorers())
 	})
+}
+
+// unknownSharer plays random runs from a state that chance alone hardly ever reaches: the reader d has a
+// ticket, the voter b has not heard of it yet, and the writer e asks for the lock.
+func (s Suite) unknownSharer(t *testing.T) {
+	const prefix = "request d 1/2\ndeliver d a\ndeliver d c\ndeliver a d\ndeliver c d\nprogram 1 issue d\nrequest e\ndeliver e b"
+	cluster := s.timedConfig(5, 4)
+	cluster.Voters, cluster.Parts = cluster.Peers[:3], 2
+
+	for seed := range [...]uint64{Quick: 5, Brief: 600, Usual: 2000, Deep: 20_000}[s.Effort] {
+		s.play(t, "unknown sharer", sim.Random{Seed: seed, Shares: true, Cluster: &cluster, Prefix: prefix})
+	}
 }
 
 // admissions plays and explores locks with room for many, whose waiting sharers enter together. It

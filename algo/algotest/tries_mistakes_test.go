@@ -56,7 +56,7 @@ var tryMistakes = []mistake{
 		in:   "relay/internal/voter/Voter.receiveStay",
 		old:  "case v.site.Stopped:",
 		new:  "case false:",
-		by:   "script shares",
+		by:   "script unknown",
 	},
 	{
 		what: "y9 a peer that has said FAREWELL is given the token",

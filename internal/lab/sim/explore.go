@@ -183,11 +183,8 @@ func (x *exploration) start() error {
 			return err
 		}
 	}
-	for line := range strings.Lines(x.Prefix) {
-		words := strings.Fields(line)
-		if err := n.exec(words[0], words[1:], nil); err != nil || n.broken != nil {
-			return cmp.Or(err, n.broken)
-		}
+	if err := n.playPrefix(x.Prefix); err != nil {
+		return err
 	}
 	n.seen = nil
 	n.remember()
@@ -198,6 +195,17 @@ func (x *exploration) start() error {
 			if x.Askers == 0 || i < x.Askers {
 				x.budget.requests[i][l] = uint8(x.Requests)
 			}
+		}
+	}
+	return nil
+}
+
+// playPrefix plays lines of a scenario, until one is impossible or breaks a rule.
+func (n *Network) playPrefix(lines string) error {
+	for line := range strings.Lines(lines) {
+		words := strings.Fields(line)
+		if err := n.exec(words[0], words[1:], nil); err != nil || n.broken != nil {
+			return cmp.Or(err, n.broken)
 		}
 	}
 	return nil

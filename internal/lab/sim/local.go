@@ -258,7 +258,7 @@ func (p *local) expect(in *algo.Input, locks []string, lock int) {
 	case algo.Stored:
 		p.sync(lock)
 	case algo.Stop:
-		p.stopped, p.carries = true, nil
+		p.stopped = true
 	}
 }
 

@@ -175,4 +175,7 @@ func (p *local) followCarried(in algo.Input, place int, out []algo.Output) {
 	if in.Kind == algo.Release || in.Kind == algo.LetGo {
 		drop(in.Ticket)
 	}
+	if in.Kind == algo.Stop { // This step may still have reported the loss of a hold.
+		p.carries = nil
+	}
 }

@@ -24,6 +24,11 @@ type Random struct {
 	Tries     bool          // callers ask whether locks are taken; only with a TTL
 	Invariant algo.Invariant
 	Admitted  *int // as in Config
+
+	// Cluster, unless it is nil, replaces the cluster that the seed would decide. Its peers have met,
+	// and Prefix comes first, as in Explorer.
+	Cluster *Config
+	Prefix  string
 }
 
 // plan is what a seed decides before the first step.
@@ -184,7 +189,16 @@ const settleLimit = 200_000
 func (r Random) Run() *Failure {
 	rng := rand.New(rand.NewPCG(r.Seed, 0))
 	p := r.plan(rng)
+	if r.Cluster != nil {
+		p.config, p.met = *r.Cluster, true
+	}
+
 	return playActs(p.config, p.met, func(n *Network) {
+		n.broken = n.playPrefix(r.Prefix)
+		if n.broken != nil {
+			return
+		}
+
 		var enabled []Step
 		for range p.steps {
 			if r.TTL > 0 && rng.IntN(40) == 0 {
