@@ -64,8 +64,11 @@ def test_holds_waiters_and_watches_outlast_a_replacement(single, file, connect, 
     for _ in range(2):
         session, new = client.session, issue(single, file, name, "--rights", "take")
         revoke(single, old)
-        assert client.leader(name).token == hold.token
+        assert client.leader(name + "-wanted").token == blocker.token
+
+        # Between its two sessions, the hold is shown by no peer.
         await_new_session(client, hold, session)
+        assert client.leader(name).token == hold.token
         old = new
 
     hold.release()
