@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -313,6 +314,48 @@ func TestFormerMemberRemembers(t *testing.T) {
 				wantSpent(t, w.boot(file, a)...)
 			})
 		})
+	}
+}
+
+// In these histories, the state file no longer names the CA of the founding file.
+func TestFormerMemberRemembersDespiteDamage(t *testing.T) {
+	histories := map[string]func(w *world, a machine){
+		"new CA": func(w *world, _ machine) {
+			must(w.peers["a"].RevokeAll(w.t.Context(), by()))
+			w.pass(time.Minute)
+			w.stop("a")
+		},
+		"another cluster": func(w *world, a machine) {
+			w.abandon(a)
+			w.mustBoot(foundingFile("a.invalid"), a)
+			w.stop("a")
+		},
+	}
+
+	// Each pattern matches the text that is lost, after a group that stays.
+	losses := map[string]string{
+		"own key":     `("key": ").`,
+		"CA key":      `("authorities": \[\s*").`,
+		"fingerprint": `("ca": ").`,
+		"end":         `(?s)("checksum").*`,
+	}
+
+	for history, live := range histories {
+		for part, pattern := range losses {
+			t.Run(history+"/"+part, func(t *testing.T) {
+				inWorld(t, func(t *testing.T, w *world) {
+					file, a := foundingFile("a.invalid"), w.onDisk("a")
+					w.mustBoot(file, a)
+					w.awaitVoters("a", "[a]")
+					live(w, a)
+
+					path := filepath.Join(a.dir, join.File)
+					damaged := regexp.MustCompile(pattern).ReplaceAll(must(os.ReadFile(path)), []byte("$1"))
+					must(0, os.WriteFile(path, damaged, 0o600))
+					wantSpent(t, w.boot(file, a)...)
+				})
+			})
+		}
 	}
 }
 

@@ -1,7 +1,9 @@
 package join
 
 import (
+	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -60,12 +62,31 @@ func inheritPast(disk Disk, present keys) []string {
 		return present.past()
 	}
 
-	// A file that is missing or damaged names no cluster. If the keys are damaged, the state file still does.
-	var old keys
+	// A missing file names no cluster. If the keys are too damaged to name theirs, the state file may do so.
 	data, _ := os.ReadFile(filepath.Join(string(dir), File+aside))
-	_ = json.Unmarshal(data, &old)
-	old.Authorities = slices.DeleteFunc(old.Authorities, func(ca privateKey) bool { return ca == privateKey{} }) // It did not decode.
+	old := salvageKeys(data)
 	contents, _ := state.InspectFile(filepath.Join(string(dir), statedir.DamagedStateFile))
 
 	return addPast(old.past(), []algo.Key{contents.Record.Configuration.CA}, "")
+}
+
+// salvageKeys returns the fields of a damaged File that can still be read. It decodes each field by
+// itself, because json.Unmarshal stops at a damaged key, and takes nothing from a truncated file.
+func salvageKeys(data []byte) keys {
+	var k keys
+	fields := json.NewDecoder(bytes.NewReader(data))
+	_, _ = fields.Token() // the opening brace
+	for {
+		var value json.RawMessage
+		name, errName := fields.Token()
+		errValue := fields.Decode(&value)
+		if errName != nil || errValue != nil {
+			break
+		}
+		_ = json.Unmarshal(fmt.Appendf(nil, "{%q:%s}", name, value), &k)
+	}
+
+	isUndecoded := func(ca privateKey) bool { return ca == privateKey{} }
+	k.Authorities = slices.DeleteFunc(k.Authorities, isUndecoded)
+	return k
 }
