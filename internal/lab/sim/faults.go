@@ -11,16 +11,16 @@ const faultSlots = 64
 
 // fault is something that goes wrong for a while.
 type fault struct {
-	kind  Faults        // 0: the slot is free
-	on    bool          // it has begun
-	parts bool          // Stops: the peer has stopped, and is replaced when the fault begins
-	links links         // Delays, Cuts, OneWay, Swizzles, Bridges, Joins
-	lose  bool          // when it ends, so do these links
-	deaf  bool          // OneWay: senders do not notice
-	slow  algo.Duration // Delays
-	peer  int           // Crashes, Stops, Wipes, Pauses
-	stray bool          // Wipes: a step of a caller of the old process, instead of the wipe
-	lasts algo.Duration
+	kind    Faults        // 0: the slot is free
+	on      bool          // it has begun
+	stopped bool          // Stops: the peer has stopped, and is replaced when the fault begins
+	links   links         // Delays, Cuts, OneWay, Swizzles, Bridges, Joins
+	lose    bool          // when it ends, so do these links
+	deaf    bool          // OneWay: senders do not notice
+	slow    algo.Duration // Delays
+	peer    int           // Crashes, Stops, Wipes, Pauses
+	stray   bool          // Wipes: a step of a caller of the old process, instead of the wipe
+	lasts   algo.Duration
 }
 
 // nextFault puts the next fault on the agenda, if there are to be any.
@@ -53,10 +53,10 @@ func (d *driver) fail(slot int) {
 		if *f = (fault{}); d.net.Possible(s) {
 			d.do(s)
 		}
-	case f.kind&(Crashes|Stops|Wipes) != 0 && d.halted(f.peer) && !f.parts:
+	case f.kind&(Crashes|Stops|Wipes) != 0 && d.halted(f.peer) && !f.stopped:
 		*f = fault{} // another fault has halted it
-	case f.kind == Stops && !f.parts:
-		f.parts = true
+	case f.kind == Stops && !f.stopped:
+		f.stopped = true
 		d.agenda.set(d.failing(slot), d.net.passed+d.net.TTL/4) // at the latest
 		d.try(Step{Op: Stop, Peer: uint8(f.peer)})
 	default:
@@ -109,7 +109,7 @@ func (d *driver) followStop(i int) {
 	}
 
 	for slot, f := range d.faults {
-		if f.parts && !f.on && f.peer == i {
+		if f.stopped && !f.on && f.peer == i {
 			d.agenda.set(d.failing(slot), d.net.passed)
 		}
 	}
@@ -228,7 +228,7 @@ func (d *driver) endFaults() {
 		switch {
 		case f.on:
 			d.endFault(f)
-		case f.parts:
+		case f.stopped:
 			d.do(Step{Op: Replace, Peer: uint8(f.peer)})
 		}
 	}

@@ -32,7 +32,7 @@ func (t Timed) Restarting() Timed {
 // abstains, since a stop during that time counts as a crash.
 func (d *driver) nextStop() {
 	linked := d.net.passed + 3*d.delay.Most
-	d.plan.next = max(linked, d.net.TTL*9/8) + d.soon()/4
+	d.plan.next = max(linked, d.abstentionEnd()) + d.soon()/4
 	d.agenda.set(d.failing(faultSlots), d.plan.next)
 }
 
@@ -68,9 +68,12 @@ func (d *driver) checkNoStall(limit algo.Duration, happened string) {
 	}
 }
 
+// abstentionEnd returns a time by which no voter of a new cluster abstains any more, whatever its clock.
+func (d *driver) abstentionEnd() algo.Duration { return d.net.TTL * 9 / 8 }
+
 // judgeRestarts checks what a run of Restarting promises, after a step.
 func (d *driver) judgeRestarts() {
-	begun := d.net.passed > d.net.TTL*9/8 // Until then, the voters of an open cluster abstain.
+	begun := d.net.passed > d.abstentionEnd()
 	if begun && d.net.broken == nil {
 		d.checkNoStall(d.net.TTL/6, "peers have only been restarted in good order")
 	}

@@ -189,8 +189,9 @@ func (v *Voter) receiveRelease(from int, m msg.Release) {
 	v.noteEnd(from, m)
 }
 
-// noteEnd remembers a term that a stop or a ticket has ended. These can end it as soon as its token
-// arrives, while a token that nobody wants lingers first. A ticket's stub keeps the lock in memory.
+// noteEnd remembers a term that a stop or a ticket has ended. Only such a term can end as soon as
+// its token arrives, because otherwise an unwanted token lingers first. A ticket's stub keeps the lock
+// in memory.
 func (v *Voter) noteEnd(from int, m msg.Release) {
 	stopped := v.site.Peers[from].Stopped
 	if stopped {
