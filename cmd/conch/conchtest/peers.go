@@ -52,10 +52,12 @@ func TwoOfThree(t *testing.T) (addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"a", "b"} { // and no c
-		child.Start(t, child.Self("peer", "--name", name, "--peer", "a="+addrs[0], "--peer", "b="+addrs[1], "--peer", "c="+addrs[2],
+	start := func(name string) *child.Process {
+		return child.Start(t, child.Self("peer", "--name", name, "--peer", "a="+addrs[0], "--peer", "b="+addrs[1], "--peer", "c="+addrs[2],
 			"--socket", filepath.Join(dir, name), "--log-level", "off"))
 	}
-	Wait(t, "the peer", func() bool { _, err := os.Stat(filepath.Join(dir, "a")); return err == nil })
+	a := start("a")
+	start("b")
+	a.Await("a listens on") // The file of its socket exists before that accepts connections.
 	return "unix:" + filepath.Join(dir, "a")
 }
