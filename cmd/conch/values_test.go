@@ -97,7 +97,7 @@ func TestFixedWordsInAnotherCase(t *testing.T) {
 	if code, _, stderr := runConch(t, "config", "check", file); code != exit.OK {
 		t.Errorf("the file is refused: %s", stderr)
 	}
-	conchtest.Refuses(t, rootCommand(), "voters replace-after OFF --addr unix:"+filepath.Join(t.TempDir(), "no"), exit.NoPeer, "no peer")
+	conchtest.Refuses(t, rootCommand(), "voters replace-after OFF --addr unix:nowhere", exit.NoPeer, "no peer")
 }
 
 func TestOwnerSwallowsNoFlag(t *testing.T) {
