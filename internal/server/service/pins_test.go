@@ -114,9 +114,15 @@ func (p *pinned) invite(name string) string {
 	return sure(p.peers["a"].InviteClient(p.t.Context(), name, tester()))(p.t)
 }
 
-func (p *pinned) client(cfg client.Config) *client.Client {
+func (p *pinned) network() env.Client {
 	lookup := func(context.Context, string) ([]string, error) { return nil, errors.New("no such host") }
-	c := sure(client.New(env.On(cfg, env.Client{Clock: p.world.Now, Dial: p.dial, Lookup: lookup})))(p.t)
+	return env.Client{Clock: p.world.Now, Dial: p.dial, Lookup: lookup}
+}
+
+func (p *pinned) client(cfg client.Config) *client.Client { return p.clientOn(cfg, p.network()) }
+
+func (p *pinned) clientOn(cfg client.Config, on env.Client) *client.Client {
+	c := sure(client.New(env.On(cfg, on)))(p.t)
 	p.t.Cleanup(func() { _ = c.Close() })
 	return c
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -39,10 +41,12 @@ func (f credentialFile) write(text string) {
 	}
 }
 
+// revoke returns when the peers have closed the connections of a credential.
 func (p *pinned) revoke(what string) {
 	if err := p.peers["a"].Revoke(p.t.Context(), what, tester()); err != nil {
 		p.t.Fatal(err)
 	}
+	synctest.Wait()
 }
 
 func (p *pinned) inviteFor(name string, locks ...string) string {
@@ -53,18 +57,7 @@ func (p *pinned) inviteFor(name string, locks ...string) string {
 func (p *pinned) clientVia(dial func(ctx context.Context, network, addr string) (net.Conn, error)) *client.Client {
 	on := p.network()
 	on.Dial = dial
-	return p.clientOn(on)
-}
-
-func (p *pinned) network() env.Client {
-	lookup := func(context.Context, string) ([]string, error) { return nil, errors.New("no such host") }
-	return env.Client{Clock: p.world.Now, Dial: p.dial, Lookup: lookup}
-}
-
-func (p *pinned) clientOn(on env.Client) *client.Client {
-	c := sure(client.New(env.On(client.Config{}, on)))(p.t)
-	p.t.Cleanup(func() { _ = c.Close() })
-	return c
+	return p.clientOn(client.Config{}, on)
 }
 
 // eachAddress runs a test with the addresses of the credential, and with a single one.
@@ -136,7 +129,6 @@ func TestReplacedCredentialWithoutASession(t *testing.T) {
 
 		file.write(p.invite("shop"))
 		p.revoke(old)
-		synctest.Wait()
 		sure(used.Look(t.Context(), ""))(t)
 		sure(unused.Look(t.Context(), ""))(t)
 	})
@@ -279,7 +271,6 @@ func TestReplacedCredentialDuringACall(t *testing.T) {
 
 			p.revoke(old)
 			isRevoked = true
-			synctest.Wait()
 			if _, err := c.Look(t.Context(), "x"); !errors.Is(err, client.ErrDenied) {
 				t.Errorf("with the old file, a call gets %v", err)
 			}
@@ -291,6 +282,53 @@ func TestReplacedCredentialDuringACall(t *testing.T) {
 			t.Errorf("the watch has ended with %v", err)
 		}
 	})
+}
+
+// beforeRequest returns a context that calls f once, when its calls have got so many answers and send the
+// next request. A client's search for a peer does not count, because that has a context of its own.
+func beforeRequest(ctx context.Context, answers int32, f func()) context.Context {
+	var got atomic.Int32
+	once := sync.OnceFunc(f)
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotFirstResponseByte: func() { got.Add(1) },
+		GetConn: func(string) {
+			if got.Load() == answers {
+				once()
+			}
+		},
+	})
+}
+
+// ChangeVoters first asks for the voters, and then sends the change. It repeats neither request.
+func TestReplacedCredentialDuringAChangeOfVoters(t *testing.T) {
+	for answers, isUndecided := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPinned(t).start("a")
+			operator := conch.ClientInvite{Name: "ops", Rights: []string{"voters"}}
+			old := sure(p.peers["a"].InviteClientWith(t.Context(), operator, tester()))(t)
+			next := sure(p.peers["a"].InviteClientWith(t.Context(), operator, tester()))(t)
+			file := newCredentialFile(t, old)
+			time.Sleep(2 * pinnedTTL) // The revocation needs no wait.
+			c := p.client(client.Config{})
+			file.write(next)
+
+			change := conch.Change{TTL: 2 * pinnedTTL}
+			_, err := c.ChangeVoters(beforeRequest(t.Context(), int32(answers), func() { p.revoke(old) }), change, tester(), nil)
+			if !errors.Is(err, client.ErrNoPeer) || errors.Is(err, client.ErrDenied) || !strings.Contains(err.Error(), "being replaced") {
+				t.Fatalf("after %d answers, the change has ended with %v", answers, err)
+			}
+			if errors.Is(err, conch.ErrUndecided) != isUndecided {
+				t.Errorf("after %d answers, the change has ended with %v; want ErrUndecided: %t", answers, err, isUndecided)
+			}
+
+			if v := sure(c.Voters(t.Context()))(t); v.TTL != pinnedTTL {
+				t.Errorf("the change has failed, but the TTL is %s", v.TTL)
+			}
+			if v := sure(c.ChangeVoters(t.Context(), change, tester(), nil))(t); v.TTL != change.TTL {
+				t.Errorf("after the second try, the TTL is %s", v.TTL)
+			}
+		})
+	}
 }
 
 func TestReplacedCredentialWhoseTrialGetsNoAnswer(t *testing.T) {
@@ -308,7 +346,6 @@ func TestReplacedCredentialWhoseTrialGetsNoAnswer(t *testing.T) {
 
 		file.write(p.invite("shop"))
 		p.revoke(old)
-		synctest.Wait()
 		if _, err := c.Look(t.Context(), ""); !errors.Is(err, client.ErrNoPeer) || errors.Is(err, client.ErrDenied) {
 			t.Errorf("the call has ended with %v", err)
 		}
@@ -349,7 +386,6 @@ func TestReplacedCredentialLetsAnIdleClientClose(t *testing.T) {
 
 		file.write(next)
 		p.revoke(old)
-		synctest.Wait()
 		if err := c.Close(); err != nil {
 			t.Error(err)
 		}
@@ -363,17 +399,16 @@ func TestReplacedCredentialInTheNextClientOfACommand(t *testing.T) {
 		file := newCredentialFile(t, p.invite("shop"))
 		on := p.network()
 		on.CredentialFile = new(env.CredentialFile)
-		first := p.clientOn(on)
+		first := p.clientOn(client.Config{}, on)
 		sure(first.Look(t.Context(), ""))(t)
 
 		sure(p.peers["a"].RevokeAll(t.Context(), tester()))(t)
 		file.write(p.invite("shop"))
 		sure(first.Look(t.Context(), ""))(t)
-		sure(p.clientOn(on).Look(t.Context(), ""))(t)
+		sure(p.clientOn(client.Config{}, on).Look(t.Context(), ""))(t)
 
 		file.write(p.invite("ops"))
 		p.revoke("shop")
-		synctest.Wait()
-		refusedAtOnce(t, p.clientOn(on), "is for ops, not for shop")
+		refusedAtOnce(t, p.clientOn(client.Config{}, on), "is for ops, not for shop")
 	})
 }
