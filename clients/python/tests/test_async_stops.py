@@ -10,10 +10,18 @@ import pytest
 from peers import LONG, SOON, is_taken, output, until
 
 import conch
+from conch import _asyncio
 from conch._features._candidacy import candidacies
 
+CANCEL_TIME = _asyncio._CANCEL_TIME
 OWN_LOOP = ["stop", "close"]
 each_way = pytest.mark.parametrize("way", [*OWN_LOOP, "stop in a thread", "close in a thread"])
+
+
+@pytest.fixture(autouse=True)
+def no_loop_counts_as_blocked(monkeypatch):
+    """On a busy machine, a pause of the event loop would let the hold show its stop first."""
+    monkeypatch.setattr(_asyncio, "_CANCEL_TIME", LONG)
 
 
 def lead_and_stop(cluster, name, work, way):
@@ -71,6 +79,7 @@ def test_a_stop_spares_the_cleanup(cluster, other, name, way, steps, caplog):
 def test_the_exit_spares_the_cleanup_in_another_thread(cluster, name):
     code = """
 import asyncio, conch, sys, threading, time
+conch._asyncio._CANCEL_TIME = float(sys.argv[3])
 leads = threading.Event()
 async def work(hold):
     leads.set()
@@ -88,7 +97,7 @@ async def main():
 threading.Thread(target=asyncio.run, args=[main()], daemon=True).start()
 leads.wait()
 """
-    assert output(code, cluster.addr["a"], name) == "cleaned up\n"
+    assert output(code, cluster.addr["a"], name, str(LONG)) == "cleaned up\n"
 
 
 @each_way
@@ -150,7 +159,10 @@ def test_a_stopped_leader_begins_no_further_step(cluster, name, way):
     assert steps == ["step"]
 
 
-def test_a_thread_can_stop_a_leader_that_never_awaits(cluster, other, name, background):
+def test_a_thread_can_stop_a_leader_that_never_awaits(
+    cluster, other, name, background, monkeypatch
+):
+    monkeypatch.setattr(_asyncio, "_CANCEL_TIME", CANCEL_TIME)
     leads, seen = threading.Event(), []
 
     async def work(hold):
