@@ -14,7 +14,7 @@ def _during_a_job(stage):
     """Yield the replica that leads. Its job lasts until a while after the block."""
     stage.start_pair()
     with stage.switch("slow"):
-        run = stage.await_entry("begins", stage.now())
+        run = stage.await_entry("steps", stage.now())  # The job may have begun a moment ago.
         yield next(replica for replica in stage.running() if replica.name == run.who)
         stage.watch(_REACTION)
     stage.until(lambda: run.work not in stage.judge.working, "the job has ended")
