@@ -1,6 +1,7 @@
 """A running client reads its credential file again after a refusal."""
 
 import base64
+import contextlib
 import os
 import queue
 import ssl
@@ -38,9 +39,18 @@ def issue(cluster, file, name, *flags):
     return text
 
 
+@contextlib.contextmanager
+def revoking(text):
+    """Wait for the peer to close a credential's connections, which may be after it has answered."""
+    with conch.Conch(credential=text) as witness:
+        yield
+        until(witness._client.why_disconnected, "the peer closes the connections")
+
+
 def revoke(cluster, text):
     line = [cluster.binary, "invite", "--revoke", "-", "--addr", cluster.addr["a"]]
-    subprocess.run(line, input=text, text=True, check=True, capture_output=True)
+    with revoking(text):
+        subprocess.run(line, input=text, text=True, check=True, capture_output=True)
 
 
 def await_new_session(client, hold, session):
@@ -98,11 +108,12 @@ def test_a_credential_in_the_code_is_never_replaced(single, file, connect, name)
 
 @each_transport
 def test_a_revoked_client_takes_no_other_name(single, file, connect, name):
-    issue(single, file, name, "--rights", "take", "--locks", "guest/*")
+    old = issue(single, file, name, "--rights", "take", "--locks", "guest/*")
     client = connect(eager=True)
     hold = client.lock("guest/" + name)
     issue(single, file, "ops")
-    single.invite("--revoke", name)
+    with revoking(old):
+        single.invite("--revoke", name)
     with pytest.raises(conch.Denied, match=f"revoked.*is for ops, not for {name}"):
         client.lock("payroll", LONG)
     with connect(single.addr["a"]).lock("guest/" + name, LONG), pytest.raises(conch.Lost):
@@ -148,7 +159,7 @@ def test_a_file_that_hangs_blocks_one_thread(single, file, connect, monkeypatch,
         for _ in range(3):
             with pytest.raises(conch.Denied, match="takes longer"):
                 client.lock(name, LONG)
-        assert reads == [file]
+        assert until(lambda: reads) == [file]
     finally:
         thawed.set()
 
