@@ -160,6 +160,24 @@ func TestStopRightAfterALostDisk(t *testing.T) {
 	})
 }
 
+// A program may close its peer in one goroutine, and exit in another as soon as Done is closed.
+func TestVotesAreSavedBeforeDone(t *testing.T) {
+	invited(t, quick(), "bc", func(f *fleet) {
+		f.Delay(ttl/100, ttl/100)
+		pass(2 * ttl)
+
+		peer := f.peers["a"]
+		go func() { _ = peer.Close() }() // The crash may make it fail.
+		<-peer.Done()
+		f.crash("a")
+
+		f.join("a")
+		if left := f.peers["a"].Status().Abstains; left != 0 {
+			f.t.Errorf("a abstains for %v, as after a crash", left)
+		}
+	})
+}
+
 // The second voter begins to stop before the third has announced that the first is gone.
 func TestShutdownsWithoutAPause(t *testing.T) {
 	invited(t, quick(), "bcdef", func(f *fleet) {

@@ -24,6 +24,7 @@ func (n *Node) Close() error {
 		n.end()
 		n.awaitParting()
 		n.keepPromises()
+		n.closeStopped()
 	}
 	n.unlock()
 

@@ -323,6 +323,7 @@ func (n *Node) fail(err error) {
 	}
 	n.failure = fmt.Errorf("%w: %w", fault.ErrClosed, err)
 	n.end()
+	n.closeStopped()
 	n.noteParting()
 	n.cfg.Logger.Error("this peer can take no more steps", "error", err, trace.Routine()) // Err has it, too.
 	for _, l := range n.locks {
