@@ -337,6 +337,8 @@ func TestFormerMemberRemembersDespiteDamage(t *testing.T) {
 		"own key":     `("key": ").`,
 		"CA key":      `("authorities": \[\s*").`,
 		"fingerprint": `("ca": ").`,
+		"quote":       `("name": )"`,
+		"state":       `("state": ").`,
 		"end":         `(?s)("checksum").*`,
 	}
 

@@ -1,11 +1,11 @@
 package join
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"github.com/conchlock/conch/algo"
@@ -64,29 +64,45 @@ func inheritPast(disk Disk, present keys) []string {
 
 	// A missing file names no cluster. If the keys are too damaged to name theirs, the state file may do so.
 	data, _ := os.ReadFile(filepath.Join(string(dir), File+aside))
-	old := salvageKeys(data)
 	contents, _ := state.InspectFile(filepath.Join(string(dir), statedir.DamagedStateFile))
 
-	return addPast(old.past(), []algo.Key{contents.Record.Configuration.CA}, "")
+	return addPast(pastOfFile(data), []algo.Key{contents.Record.Configuration.CA}, "")
 }
 
-// salvageKeys returns the fields of a damaged File that can still be read. It decodes each field by
-// itself, because json.Unmarshal stops at a damaged key, and takes nothing from a truncated file.
-func salvageKeys(data []byte) keys {
-	var k keys
-	fields := json.NewDecoder(bytes.NewReader(data))
-	_, _ = fields.Token() // the opening brace
-	for {
-		var value json.RawMessage
-		name, errName := fields.Token()
-		errValue := fields.Decode(&value)
-		if errName != nil || errValue != nil {
-			break
+// pastOfFile returns keys.Past for the successor of a member whose File was set aside.
+func pastOfFile(data []byte) []string {
+	var old keys
+	parsed, _ := statedir.Parse(data) // A file that this release cannot judge is searched, too.
+	err := json.Unmarshal(data, &old)
+	if err != nil || parsed.State != statedir.Removed {
+		return searchPast(data)
+	}
+	return old.past()
+}
+
+// These match the forms in which File names a CA or an invitation.
+var (
+	storedID          = regexp.MustCompile(`\b[0-9a-f]{12}\b`)
+	storedFingerprint = regexp.MustCompile(`\b[0-9a-f]{64}\b`)
+	storedKey         = regexp.MustCompile(`[0-9A-Za-z+/]{43}=`)
+)
+
+// searchPast finds the IDs in the text of a damaged File, which need not be JSON any more. It also
+// finds some that belong to no cluster, such as that of the member's own key. Those match no invitation.
+func searchPast(data []byte) []string {
+	var cas []algo.Key
+	for _, text := range storedKey.FindAll(data, -1) {
+		var key privateKey
+		err := key.UnmarshalJSON(fmt.Appendf(nil, "%q", text))
+		if err == nil {
+			cas = append(cas, key.fingerprint())
 		}
-		_ = json.Unmarshal(fmt.Appendf(nil, "{%q:%s}", name, value), &k)
+	}
+	for _, text := range storedFingerprint.FindAll(data, -1) {
+		var ca algo.Key
+		_ = ca.UnmarshalText(text) // The pattern matches only valid fingerprints.
+		cas = append(cas, ca)
 	}
 
-	isUndecoded := func(ca privateKey) bool { return ca == privateKey{} }
-	k.Authorities = slices.DeleteFunc(k.Authorities, isUndecoded)
-	return k
+	return addPast(storedID.FindAllString(string(data), -1), cas, "")
 }

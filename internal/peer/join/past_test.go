@@ -1,41 +1,49 @@
 package join
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/conchlock/conch/internal/access/certs"
 )
 
-// A directory whose CA key is damaged can join again, and still knows its cluster.
-func TestPastOfDamagedAuthority(t *testing.T) {
-	dir, ca := t.TempDir(), privateKey{certs.NewKey()}
+// A lost byte costs at most the ID that it was a part of.
+func TestPastOfDamagedFile(t *testing.T) {
+	dir, first, present := t.TempDir(), privateKey{certs.NewKey()}, privateKey{certs.NewKey()}
 	k := keys{
-		Info: Info{State: Joined, Name: "a", Addr: "a:7400", CA: ca.fingerprint()},
-		Key:  privateKey{certs.NewKey()}, Authorities: []privateKey{ca},
+		Info: Info{State: Joined, Name: "a", Addr: "a:7400", CA: present.fingerprint()},
+		Key:  privateKey{certs.NewKey()}, Authorities: []privateKey{first, present},
+		Invitation: "5c72e84d11ba", Past: []string{"29543cf56815"},
 	}
 	if err := k.write(Directory(dir)); err != nil {
 		t.Fatal(err)
 	}
-
-	path := filepath.Join(dir, File)
-	data, err := os.ReadFile(path)
+	data, err := os.ReadFile(filepath.Join(dir, File))
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := ca.MarshalJSON()
+	firstText, err := first.MarshalJSON()
 	if err != nil {
 		t.Fatal(err)
 	}
-	damaged := strings.Replace(string(data), string(text), `"`+string(text[2:]), 1)
-	if err := os.WriteFile(path+aside, []byte(damaged), 0o600); err != nil {
-		t.Fatal(err)
-	}
 
-	if past := inheritPast(Directory(dir), keys{Info: Info{State: Empty}}); !slices.Contains(past, k.CA.ID()) {
-		t.Errorf("the directory remembers %v, want the CA %s", past, k.CA.ID())
+	// Each ID is to be found while its text is in the file. The present CA is there twice.
+	texts := map[string][]byte{
+		k.Invitation:             []byte(k.Invitation),
+		k.Past[0]:                []byte(k.Past[0]),
+		first.fingerprint().ID(): bytes.Trim(firstText, `"`),
+		k.CA.ID():                nil,
+	}
+	for i := range data {
+		damaged := slices.Delete(slices.Clone(data), i, i+1)
+		past := pastOfFile(damaged)
+		for id, text := range texts {
+			if bytes.Contains(damaged, text) && !slices.Contains(past, id) {
+				t.Errorf("without byte %d, the directory remembers %v, want also %s", i, past, id)
+			}
+		}
 	}
 }
