@@ -74,6 +74,7 @@ func Abandon(dir, name string) error {
 	if errors.As(err, new(*damageError)) || err == nil && k.State == Empty {
 		record, _, _ := Directory(dir).Record() // If the state file is damaged too, the cluster is unknown.
 		k, err = keys{Info: Info{Name: name, CA: record.Configuration.CA}, Key: privateKey{certs.NewKey()}}, nil
+		k.Past = inheritPast(Directory(dir), keys{})
 	}
 	if err != nil {
 		return err

@@ -344,20 +344,43 @@ func TestFormerMemberRemembersDespiteDamage(t *testing.T) {
 
 	for history, live := range histories {
 		for part, pattern := range losses {
-			t.Run(history+"/"+part, func(t *testing.T) {
-				inWorld(t, func(t *testing.T, w *world) {
-					file, a := foundingFile("a.invalid"), w.onDisk("a")
-					w.mustBoot(file, a)
-					w.awaitVoters("a", "[a]")
-					live(w, a)
-
-					path := filepath.Join(a.dir, join.File)
-					damaged := regexp.MustCompile(pattern).ReplaceAll(must(os.ReadFile(path)), []byte("$1"))
-					must(0, os.WriteFile(path, damaged, 0o600))
-					wantSpent(t, w.boot(file, a)...)
-				})
-			})
+			t.Run(history+"/"+part, func(t *testing.T) { wantRemembered(t, live, pattern) })
 		}
+	}
+}
+
+// wantRemembered checks that a founder founds nothing again after its keys have lost the text of a
+// pattern, whatever has replaced or moved the damaged file since.
+func wantRemembered(t *testing.T, live func(w *world, a machine), pattern string) {
+	t.Helper()
+	leave := func(a machine) { must(0, join.Abandon(a.dir, a.name)) }
+	killJoin := func(a machine) {
+		must(0, os.Rename(filepath.Join(a.dir, state.File), filepath.Join(a.dir, statedir.DamagedStateFile)))
+		must(0, os.Rename(filepath.Join(a.dir, join.File), filepath.Join(a.dir, join.File+".removed")))
+	}
+
+	for name, steps := range map[string][]func(machine){
+		"at once":                     nil,
+		"after it has left":           {leave},
+		"after a killed join":         {killJoin},
+		"after a killed join, leaves": {killJoin, leave},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				file, a := foundingFile("a.invalid"), w.onDisk("a")
+				w.mustBoot(file, a)
+				w.awaitVoters("a", "[a]")
+				live(w, a)
+
+				path := filepath.Join(a.dir, join.File)
+				damaged := regexp.MustCompile(pattern).ReplaceAll(must(os.ReadFile(path)), []byte("$1"))
+				must(0, os.WriteFile(path, damaged, 0o600))
+				for _, step := range steps {
+					step(a)
+				}
+				wantSpent(t, w.boot(file, a)...)
+			})
+		})
 	}
 }
 

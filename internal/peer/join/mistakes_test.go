@@ -100,6 +100,7 @@ var mistakes = []struct{ what, test, in, old, new string }{
 	{"a local cluster hides an earlier membership", "FormerMemberRemembers", "entrant.foundLocal", "e.keys.Past", "nil"},
 	{"a killed join of a damaged member forgets the membership", "FormerMemberRemembers", "inheritPast", "statedir.DamagedStateFile", "statedir.StateFile"},
 	{"damage to the keys hides the membership", "FormerMemberRemembersDespiteDamage", "pastOfFile", "searchPast(data)", "nil"},
+	{"leaving discards damaged keys unread", "FormerMemberRemembersDespiteDamage", "Abandon", "inheritPast(Directory(dir), keys{})", "nil"},
 	{"a new CA hides the membership", "FormerMemberRemembers", "keys.write", "k.past(), nil", "k.Past, nil"},
 	{"damaged keys hide the membership", "FormerMemberRemembers", "Abandon", "CA: record.Configuration.CA", "CA: algo.Key{byte(record.ID)}"},
 	{"a member without its state founds", "MemberWithoutItsStateFile", "Found", "e.former.State == Joined", "false"},

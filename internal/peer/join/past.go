@@ -17,8 +17,9 @@ import (
 // This file has what a directory remembers of the clusters that it has belonged to. Such a cluster may
 // live on at other machines, so the directory must not help its founding file to found a second one.
 
-// maxPast bounds keys.Past in a directory with which tests found one cluster after the other.
-const maxPast = 64
+// maxPast bounds keys.Past in a directory with which tests found one cluster after the other. It allows
+// for the keys of copies, which searchPast cannot tell from those of CAs.
+const maxPast = 64 + maxCopies
 
 // past returns the value of keys.Past once the directory's present membership, if any, has ended.
 func (k *keys) past() []string {
@@ -54,8 +55,8 @@ func (k *keys) belongedTo(i *invite.Invitation) bool {
 	return i != nil && (slices.Contains(k.Past, algo.Key(i.CA).ID()) || slices.Contains(k.Past, i.ID()))
 }
 
-// inheritPast returns keys.Past for the next member in a directory that has the given keys. Without
-// keys, the files count that Reuse has set aside. They are still there after a join was killed.
+// inheritPast returns keys.Past for whatever replaces the given keys of a directory. Without usable keys,
+// it reads a damaged File, and the files that Reuse has set aside. Those remain after a join was killed.
 func inheritPast(disk Disk, present keys) []string {
 	dir, onDisk := disk.(Directory)
 	if present.State != Empty || !onDisk {
@@ -63,13 +64,17 @@ func inheritPast(disk Disk, present keys) []string {
 	}
 
 	// A missing file names no cluster. If the keys are too damaged to name theirs, the state file may do so.
-	data, _ := os.ReadFile(filepath.Join(string(dir), File+aside))
+	var ids []string
+	for _, name := range []string{File + aside, File} {
+		data, _ := os.ReadFile(filepath.Join(string(dir), name))
+		ids = append(ids, pastOfFile(data)...)
+	}
 	contents, _ := state.InspectFile(filepath.Join(string(dir), statedir.DamagedStateFile))
 
-	return addPast(pastOfFile(data), []algo.Key{contents.Record.Configuration.CA}, "")
+	return addPast(ids, []algo.Key{contents.Record.Configuration.CA}, "")
 }
 
-// pastOfFile returns keys.Past for the successor of a member whose File was set aside.
+// pastOfFile returns keys.Past for the successor of a member whose File was set aside or is damaged.
 func pastOfFile(data []byte) []string {
 	var old keys
 	parsed, _ := statedir.Parse(data) // A file that this release cannot judge is searched, too.

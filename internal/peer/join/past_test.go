@@ -47,3 +47,30 @@ func TestPastOfDamagedFile(t *testing.T) {
 		}
 	}
 }
+
+// The keys of copies look like those of CAs, and come later in the file.
+func TestPastOutlastsCopies(t *testing.T) {
+	dir, ca := t.TempDir(), privateKey{certs.NewKey()}
+	k := keys{
+		Info: Info{State: Joined, Name: "a", Addr: "a:7400", CA: ca.fingerprint()},
+		Key:  privateKey{certs.NewKey()}, Authorities: []privateKey{ca},
+		Invitation: "5c72e84d11ba", Past: []string{"29543cf56815"},
+	}
+	for range maxCopies {
+		k.Copies = append(k.Copies, knownCopy{certs.Fingerprint(certs.NewKey().Public()), "b:7400"})
+	}
+	if err := k.write(Directory(dir)); err != nil {
+		t.Fatal(err)
+	}
+	data, err := os.ReadFile(filepath.Join(dir, File))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	past := pastOfFile(data[:len(data)-3])
+	for _, id := range []string{k.Invitation, k.Past[0], k.CA.ID()} {
+		if !slices.Contains(past, id) {
+			t.Errorf("the directory has forgotten %s", id)
+		}
+	}
+}
