@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -61,6 +62,42 @@ func TestReleaseOfMovedHoldIsRepeated(t *testing.T) {
 		cluster.Settle()
 		<-time.After(time.Second)
 
+		cluster.Stop("b")
+		began := time.Now()
+		unlock(t, must(cluster.Peer("a").Mutex("x").Lock(t.Context())))
+		if waited := time.Since(began); waited > stall {
+			t.Errorf("the request has waited for %s", waited)
+		}
+	})
+}
+
+// A voter stops with its vote for a request that then gives up. The voter must learn of that end when it
+// is back, because the candidate may be gone by the time that the vote is needed (rule 65).
+func TestCancelReachesRestartedVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 4, func(c *conch.Config) { c.TTL, c.Voters = 30*time.Second, []string{"a", "b", "c"} })
+		world := env.Open(cluster)
+
+		// The request of d reaches only c, and cannot win.
+		world.CutOneWay("d", "a", true)
+		world.CutOneWay("d", "b", true)
+		ctx, giveUp := context.WithCancel(t.Context())
+		ended := make(chan error)
+		go func() {
+			_, err := cluster.Peer("d").Mutex("x").Lock(ctx)
+			ended <- err
+		}()
+		synctest.Wait()
+
+		cluster.Stop("c")
+		giveUp()
+		if err := <-ended; !errors.Is(err, context.Canceled) {
+			t.Fatalf("the request of d ends with %v, want its cancellation", err)
+		}
+		cluster.Restart("c")
+		<-time.After(time.Second)
+
+		cluster.Stop("d")
 		cluster.Stop("b")
 		began := time.Now()
 		unlock(t, must(cluster.Peer("a").Mutex("x").Lock(t.Context())))
