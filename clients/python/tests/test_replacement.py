@@ -1,5 +1,6 @@
 """A running client reads its credential file again after a refusal."""
 
+import asyncio
 import base64
 import contextlib
 import os
@@ -14,7 +15,7 @@ from peers import LONG, program, until
 from test_credentials import Invited, founded
 
 import conch
-from conch._wire import _credential, _http, _link, _replacement
+from conch._wire import _credential, _http, _link, _replacement, _tls
 
 each_transport = pytest.mark.transports("frames", "http")
 
@@ -86,6 +87,24 @@ def test_holds_waiters_and_watches_outlast_a_replacement(single, file, connect, 
     waiter.result(LONG).release()
     with other.lock(name + "-lead") as lead:
         assert leaders.get(timeout=LONG).token == lead.token
+
+
+def test_a_call_before_the_replacement_is_not_denied(single, file, name):
+    # A client's search soon replaces the link, so only a bare link stays in this state.
+    old = issue(single, file, name)
+    credential = _credential.parse(old)
+    credentials = _tls.Credentials.of(credential, str(file))
+    address = credential.addrs[0]
+    target = _http.Target(address, address.rpartition(":")[0])
+
+    async def call_after_revocation():
+        with contextlib.closing(_link.Link(target, credentials)) as link:
+            await _replacement.Replacement(credentials).connect(link)
+            await asyncio.to_thread(revoke, single, old)
+            await link.call("Peers/Get", LONG)
+
+    with pytest.raises(conch.NoPeer, match="revoked"):
+        asyncio.run(call_after_revocation())
 
 
 def test_the_file_is_read_only_after_a_refusal(single, file, connect, name):
