@@ -12,10 +12,13 @@ import (
 // mention finds a page of the manual that is named by its path from the root of the repository.
 var mention = regexp.MustCompile(`(?:^|[^\w-])(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
 
+// permalink finds a link to a file as it was in a given commit. That file need not exist today.
+var permalink = regexp.MustCompile(`/blob/[0-9a-f]{7,40}/\S+`)
+
 // deadMentions returns the pages and sections that a text names, and that do not exist.
 func deadMentions(root fs.FS, text string) []string {
 	var dead []string
-	for _, m := range mention.FindAllStringSubmatch(text, -1) {
+	for _, m := range mention.FindAllStringSubmatch(permalink.ReplaceAllString(text, ""), -1) {
 		page, err := fs.ReadFile(root, m[1])
 		if err != nil || m[2] != "" && !anchors(string(page))[m[2]] {
 			dead = append(dead, strings.TrimSuffix(m[1]+"#"+m[2], "#"))
@@ -62,6 +65,7 @@ func TestMentionsBite(t *testing.T) {
 	t.Parallel()
 	const dir = "docs/" // kept apart, so that TestMentions does not find the dead ones here
 	text := "see " + dir + "lock.md#notes, " + dir + "lock.md#nowhere and https://example.org/" + dir + "nowhere.md."
+	text += " It was https://example.org/blob/0123abcd/" + dir + "gone.md."
 	want := []string{dir + "lock.md#nowhere", dir + "nowhere.md"}
 	if got := deadMentions(os.DirFS("../.."), text); !slices.Equal(got, want) {
 		t.Errorf("dead are %q, want %q", got, want)
