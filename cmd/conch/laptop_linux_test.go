@@ -133,10 +133,11 @@ func TestLaptopIsToldTheFlagsForSerf(t *testing.T) {
 	peer := func(name string) string {
 		return fmt.Sprintf("peer --name %s --dir %[1]s --join 10.0.0.1:7946 --voters a,b,c ", name)
 	}
-	m.says(exit.False, "conch "+peer("a"), "such as 10.0.0.1:7400", "Add --listen")
-	m.peer(peer("a") + "--listen 10.0.0.1:7400")
+	m.says(exit.Misused, "conch "+peer("a"), "--plain-text")
+	m.says(exit.False, "conch "+peer("a")+"--plain-text", "such as 10.0.0.1:7400", "Add --listen")
+	m.peer(peer("a") + "--plain-text --listen 10.0.0.1:7400")
 	const ownPorts = "--listen 127.0.0.1:7401 --serf-addr 127.0.0.1:7951"
-	m.says(exit.False, "conch "+peer("b"), "in use", ownPorts)
+	m.says(exit.False, "conch "+peer("b")+"--plain-text", "in use", ownPorts)
 	m.peer(peer("b") + ownPorts)
 	m.run(0, "conch lock x --addr unix:b/conch.sock -- true")
 }

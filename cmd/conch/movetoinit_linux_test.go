@@ -42,7 +42,7 @@ func TestMoveToInit(t *testing.T) {
 	var old []*child.Process
 	for _, m := range n.machines {
 		m.run(0, "touch conch.toml; mkdir "+m.name+`; printf '[peers]\nweb1 = "10.0.0.1:7400"\nweb2 = "10.0.0.2:7400"\nweb3 = "10.0.0.3:7400"\n' >`+m.name+"/conch.toml")
-		old = append(old, m.peer("peer --log-level warn --name "+m.name+" --config "+m.name+"/conch.toml --dir "+m.stateDir()))
+		old = append(old, m.peer("peer --plain-text --log-level warn --name "+m.name+" --config "+m.name+"/conch.toml --dir "+m.stateDir()))
 	}
 	web1.run(0, job+"; conch note set import 4711")
 	before := token(web2)

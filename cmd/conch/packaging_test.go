@@ -37,6 +37,9 @@ func TestPackagedCommands(t *testing.T) {
 			if err := json.Unmarshal([]byte(strings.ReplaceAll(found[1], "$(POD_NAME)", "conch-0")), &words); err != nil {
 				t.Fatalf("%s: %s: %v", name, found[1], err)
 			}
+			if words[0] == "peer" && strings.Contains(packaged(t, name), "CONCH_PLAIN_TEXT") {
+				words = append(words, "--plain-text") // A parallel test cannot set the variable.
+			}
 			lines = append(lines, words)
 		}
 	}
@@ -48,7 +51,7 @@ func TestPackagedCommands(t *testing.T) {
 	_, founding, _ := runConch(t, "invite", "--new-cluster", "conch-0.conch", "conch-1.conch", "conch-2.conch")
 	for file, text := range map[string]string{
 		invitation: founding,
-		listed:     "name = 'a'\npeer = ['a=a.example.org:7400']\n",
+		listed:     "name = 'a'\npeer = ['a=a.example.org:7400']\nplain-text = true\n",
 		nothing:    "", // flags say all
 		pods:       regexp.MustCompile(`(?s) conch\.toml: \|\n(.*?)\n---`).FindStringSubmatch(packaged(t, "kubernetes/conch.yaml"))[1],
 	} {

@@ -32,7 +32,8 @@ func topics() []topic {
 		text: "With --name, conch lock, conch hold and conch lead start a peer of their own, which runs\n" +
 			"for as long as they do. Commands that run at the same time share it. The flags are those\n" +
 			"of conch peer, and --ttl then is the TTL of the cluster, 5s by default:\n\n" +
-			"  conch lock report --name a --peers-file peers.txt -- ./report.sh\n\n" +
+			"  conch lock report --name a --peers-file peers.txt --tls-cert a.pem -- ./report.sh\n\n" +
+			"Without a certificate, a peer that other machines can reach needs --plain-text.\n\n" +
 			"Without --name, the commands use the running peer, and refuse flags that describe another\n" +
 			"cluster.",
 		flags: background.EmbeddedFlags(),

@@ -3,6 +3,9 @@
 //
 //	worker                                           # asks the peer on this machine
 //	worker --name a --peers-file peers.txt --dir a   # is a peer itself
+//
+// These peers have no certificates. On several machines, they need CONCH_PLAIN_TEXT=1 and a
+// network that you trust.
 package main
 
 import (

@@ -82,7 +82,7 @@ func TestConfigCheck(t *testing.T) {
 		{"one is not among the peers", strings.Replace(right, `"a"`, `"c"`, 1), "", "F:1: name: c is not among the peers (a, b)"},
 		{"voters", "voters = [\"a\", \"c\"]\n" + right, "", "F:1: voters: \"c\" is not among the peers (a, b)"},
 		{"a peers file that is not there", "name = \"a\"\npeers-file = \"nowhere\"\n", "", "F:2: peers-file: peers file: " + system.StatError("nowhere")},
-		{"gossip", "name = \"d\"\njoin = [\"10.0.0.1:7946\"]\nvoters = [\"a\", \"b\", \"c\"]\nnetwork = \"wan\"\n", "", "F is correct: peer d of cluster conch"},
+		{"gossip", "name = \"d\"\njoin = [\"10.0.0.1:7946\"]\nvoters = [\"a\", \"b\", \"c\"]\nnetwork = \"wan\"\nplain-text = true\n", "", "F is correct: peer d of cluster conch"},
 		{"gossip without voters", "name = \"d\"\njoin = [\"10.0.0.1:7946\"]\nnetwork = \"mars\"\n", "", "F:2: join needs --voters a,b,c: the peers whose votes count, the same at every peer\n" +
 			"F:3: network \"mars\": write lan, wan or loopback"},
 	})

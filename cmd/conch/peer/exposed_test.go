@@ -59,9 +59,9 @@ func TestWarningsAboutMissingProtection(t *testing.T) {
 	free := threePeers(t)
 	fixed, serf := "--peer a="+free["a"]+" ", "--voters a --serf-advertise "+free["b"]+" --serf-addr "
 	for flags, want := range map[string]string{
-		fixed + local:                   "",
-		fixed + local + "--rules RULES": bypass,
-		fixed + exposed:                 peers + admin,
+		fixed + local:                                                    "",
+		fixed + local + "--rules RULES":                                  bypass,
+		fixed + exposed + "--plain-text":                                 peers + admin,
 		fixed + exposed + "--rules RULES --tls-cert CERT":                "",
 		fixed + exposed + "--rules RULES --tls-cert CERT --tls-optional": bypass + optional + admin,
 		local + serf + "127.0.0.1:0":                                     "",

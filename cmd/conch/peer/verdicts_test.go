@@ -30,6 +30,7 @@ func TestVerdicts(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(t.TempDir())
+	t.Setenv("CONCH_PLAIN_TEXT", "1") // A peer with gossip listens on all addresses.
 	writeMember(t)
 	kinds := map[string]map[string]string{
 		"list":    {"name": `"a"`, "peer": `["a=127.0.0.1:7401"]`},

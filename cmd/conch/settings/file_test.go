@@ -101,6 +101,7 @@ func TestConfigPrint(t *testing.T) {
 		}
 	})
 	o.Name, o.Discovery, o.section.Every = "a", discovery.Flags(o.PeerList), 1 // defaults go with everything else, but not with each other
+	o.PlainText = true                                                         // The example has addresses of a network.
 	l, wrong := loader{Flags: o, flags: flags}, o.section.check(flags)
 	l.readPorts(&wrong)
 	if err := errors.Join(errors.Join(wrong...), o.Check(), l.peer.Check()); err != nil {

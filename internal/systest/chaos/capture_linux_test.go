@@ -78,7 +78,7 @@ func TestFiveCommands(t *testing.T) {
 	for _, c := range []struct {
 		name, flags string
 		seen        bool
-	}{{"encrypted", " --tls-cert %s.pem", false}, {"not encrypted", "", true}} {
+	}{{"encrypted", " --tls-cert %s.pem", false}, {"not encrypted", " --plain-text", true}} {
 		t.Run(c.name, func(t *testing.T) {
 			packets := g.listen(t)
 			for _, name := range names {

@@ -46,7 +46,7 @@ func (a *arena) newProcess(i int) (*process, error) {
 		Index: i, Locks: a.locks, Socket: a.socket, Seed: a.seed, Jobs: a.jobs,
 		Config: conch.Config{
 			Name: name, Peers: make(conch.Peers), Cluster: filepath.Base(a.dir), Algorithm: "relay", TTL: ttl,
-			Dir: filepath.Join(a.ground.disk(name), "state"), TraceDir: a.traces, Managed: a.managed,
+			Dir: filepath.Join(a.ground.disk(name), "state"), TraceDir: a.traces, Managed: a.managed, PlainText: a.certs == nil,
 		},
 	}
 	for j, other := range a.ground.names {

@@ -106,7 +106,8 @@ func PlaceFor(s settings.Peer) (*Place, error) {
 		for _, v := range s.Given[name] {
 			flags = append(flags, "--"+name+"="+v)
 		}
-		if name != "peers-file" { // what is in it counts
+		// Only the content of the file counts, and another job may allow plain text by its environment.
+		if name != "peers-file" && name != "plain-text" {
 			fmt.Fprintf(same, " %s=%q", name, s.Given[name])
 		}
 	}
