@@ -154,8 +154,8 @@ func (d *Directory) Highest(lock string) (Token, error) {
 	return d.keeper.highest(lock, append(d.others(lock), d.path(lockname.Normal(lock)))...)
 }
 
-// others returns the paths of the sidecars that programs may have written which take names
-// as they are typed.
+// others returns the paths of the sidecars that release 0.1 may have written for a lock. It stored
+// names as they were typed.
 func (d *Directory) others(lock string) (paths []string) {
 	for _, name := range lockname.Spellings(lock) {
 		paths = append(paths, d.path(name))
@@ -184,7 +184,7 @@ type keeper struct {
 	turns turns // of this process
 }
 
-// do is Do, for the sidecar of path, and then for those of others that are there.
+// do is Do for the sidecar of path. The tokens in the sidecars of others count, too.
 func (k *keeper) do(ctx context.Context, path, lock string, token Token, write func() error, others ...string) error {
 	h, err := check(ctx, lock, token)
 	if err != nil {
@@ -195,34 +195,30 @@ func (k *keeper) do(ctx context.Context, path, lock string, token Token, write f
 		return err
 	}
 	defer leave()
-	if err := k.raise(path, h); err != nil {
+
+	elsewhere, err := k.highest(h.lock, others...)
+	if err != nil {
 		return err
 	}
-	for i, other := range others {
-		if _, err := k.disk.read(other + sidecarSuffix); !errors.Is(err, fs.ErrNotExist) {
-			return k.do(ctx, other, h.lock, token, write, others[i+1:]...)
-		}
+	if err := k.raise(path, h, elsewhere); err != nil {
+		return err
 	}
 	return write()
 }
 
 // raise makes sure that the hold may write, and that the highest token is on the disk.
-func (k *keeper) raise(path string, h Holder) error {
+// Elsewhere is the highest token of the lock in other sidecars.
+func (k *keeper) raise(path string, h Holder, elsewhere Token) error {
 	known, err := k.read(path)
 	if err != nil {
 		return err
 	}
-	token, err := h.admit(highest(known, h.lock))
+	token, err := h.admit(max(elsewhere, highest(known, h.lock)))
 	if err != nil {
 		return err
 	}
 	raised := maps.Clone(known)
 	raised[h.lock] = token
-	for name := range known { // also for programs that take names as they are typed
-		if lockname.Normal(name) == h.lock {
-			raised[name] = token
-		}
-	}
 	if maps.Equal(raised, known) {
 		// Who has written it may have been killed before the directory was synced.
 		err = k.disk.syncDir(filepath.Dir(path))

@@ -31,11 +31,11 @@ var mistakes = []struct{ what, test, in, old, new string }{
 	{"a turn is forgotten while others wait", "StoresWaiting", "turns.forget", "k.users--; k.users == 0", "k.users--; k.users <= 1"},
 	{"who gives up keeps its place", "TurnsForget", "turns.enter", "\t\tt.forget(key, k)\n\t\treturn nil", "\t\treturn nil"},
 
-	{"files: the lock is let go of before the write", "StoresWaiting", "keeper.do", "\tdefer leave()\n\tif err := k.raise", "\tleave()\n\tif err := k.raise"},
+	{"files: the lock is let go of before the write", "StoresWaiting", "keeper.do", "defer leave()", "leave()"},
 	{"files: only this process is kept out", "StoresWaiting", "flock", "how := syscall.LOCK_EX", "how := syscall.LOCK_SH"},
 	{"files: what is locked is open for reading only", "LockOnNFS", "lockFile", "open(path, os.O_RDWR, 0)", "open(path, os.O_RDONLY, 0)"},
-	{"files: the check comes after the write", "Stores", "keeper.do", "\tif err := k.raise(path, h); err != nil {\n\t\treturn err\n\t}\n\tfor i", "\tdefer k.raise(path, h)\n\tfor i"},
-	{"files: the token is read before the lock", "StoresWaiting", "keeper.do", "\tleave, err := k.enter(ctx, path, h.lock)\n", "\tif err := k.raise(path, h); err != nil {\n\t\treturn err\n\t}\n\tleave, err := k.enter(ctx, path, h.lock)\n"},
+	{"files: the check comes after the write", "Stores", "keeper.do", "\tif err := k.raise(path, h, elsewhere); err != nil {\n\t\treturn err\n\t}\n", "\tdefer k.raise(path, h, elsewhere)\n"},
+	{"files: the token is read before the lock", "StoresWaiting", "keeper.do", "\tleave, err := k.enter(ctx, path, h.lock)\n", "\tif err := k.raise(path, h, 0); err != nil {\n\t\treturn err\n\t}\n\tleave, err := k.enter(ctx, path, h.lock)\n"},
 	{"files: who gave up enters all the same", "LateLockIsReleased", "keeper.await", "if o := <-entered; o.err == nil {", "if o := <-entered; o.err != nil {"},
 	{"files: the write begins before its token is kept", "DiskFull", "keeper.raise", "\t} else {\n\t\terr = replace(", "\t} else {\n\t\tdefer replace("},
 	{"files: no sync before the rename", "PowerCuts", "replace", "err = f.Sync()", "err = nil"},
@@ -47,8 +47,7 @@ var mistakes = []struct{ what, test, in, old, new string }{
 	{"files: lines in any order are no damage", "SidecarDamage", "parseSidecar", "if !bytes.Equal(formatSidecar(highest), text) {", "if false {"},
 
 	{"memory: a name is another lock's when it is typed differently", "NamesThatLookAlike", "Memory.Do", "h, err := check(ctx, lock, token)", "h, err := check(ctx, lock, token)\n\th.lock = lock"},
-	{"files: tokens kept for a name as it was typed are forgotten", "TypedNames", "keeper.raise", "h.admit(highest(known, h.lock))", "h.admit(known[h.lock])"},
-	{"files: who takes names as they are typed sees no newer token", "TypedNames", "keeper.raise", "raised[name] = token", "raised[h.lock] = token"},
+	{"files: tokens kept for a name as it was typed are forgotten", "TypedNames", "keeper.raise", "highest(known, h.lock)", "known[h.lock]"},
 	{"files: sidecars of other spellings are not looked at", "TypedNames", "Directory.Do", "write, d.others(lock)...)", "write)"},
 	{"files: what is mounted by itself has a fence", "MountedByItself", "OpenFile", "err = checkMount(path)", "checkMount(path)"},
 

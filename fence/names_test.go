@@ -1,7 +1,6 @@
 package fence_test
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -37,10 +36,9 @@ func TestNamesThatLookAlike(t *testing.T) {
 }
 
 // Tokens that were kept for names as they were typed stay in force, the highest for all
-// spellings. What is kept for each is raised as well, so that a program that takes names as
-// they are typed refuses what this one does.
+// spellings.
 func TestTypedNames(t *testing.T) {
-	for lock, typed := range spellings {
+	for _, typed := range spellings {
 		for _, name := range typed {
 			dir := t.TempDir()
 			if err := os.CopyFS(dir, os.DirFS("testdata/typed")); err != nil {
@@ -60,29 +58,11 @@ func TestTypedNames(t *testing.T) {
 				if _, err := do(t, s, name, 42); err != nil {
 					t.Errorf("%T: %+q: %v", s, name, err)
 				}
-			}
-			kept, err := filepath.Glob(dir + "/*/*.fence")
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, path := range append(kept, filepath.Join(dir, "report.csv.fence")) {
-				checkRaised(t, path, lock)
-			}
-		}
-	}
-}
-
-// checkRaised wants all that a sidecar has for a lock to be token 42.
-func checkRaised(t *testing.T, path, lock string) {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range spellings[lock] {
-		for _, old := range []string{"30", "41"} {
-			if bytes.Contains(text, []byte(old+" "+name+"\n")) {
-				t.Errorf("%s has token %s for %+q", path, old, name)
+				for _, late := range typed {
+					if _, err := do(t, s, late, 41); !errors.Is(err, fence.ErrStale) {
+						t.Errorf("%T: %+q with token 41 after %+q with 42: %v", s, late, name, err)
+					}
+				}
 			}
 		}
 	}
