@@ -33,8 +33,10 @@ func TestPeersFileAsPeopleWriteIt(t *testing.T) {
 			t.Errorf("%q: %v\nwant %s", text, err, want)
 		}
 	}
-	if peers, err := discovery.Parse("F", []byte("# peers\ra 127.0.0.1:1\r")); err != nil || peers["a"] != "127.0.0.1:1" {
-		t.Errorf("with carriage returns: %v, %v", peers, err)
+	for _, text := range []string{"# peers\ra 127.0.0.1:1\r", "a 127.0.0.1:1\rb 127.0.0.1:2\r"} {
+		if peers, err := discovery.Parse("F", []byte(text)); err == nil {
+			t.Errorf("%q, whose lines end with carriage returns, is read as %v", text, peers)
+		}
 	}
 	utf16 := "\xff\xfe" + strings.Join(strings.Split("a 127.0.0.1:1\r\n", ""), "\x00") + "\x00"
 	if peers, err := discovery.Parse("F", []byte(utf16)); err != nil || peers["a"] != "127.0.0.1:1" {

@@ -45,7 +45,7 @@ func TestJSONResults(t *testing.T) {
 		want string // The output contains this.
 	}{
 		{"config check a.toml", exit.OK, `{"file":"a.toml","correct":true,"errors":[],"peer":"a","cluster":"conch"}`},
-		{"config check wrong.toml --name a", exit.Misused, `"correct":false,"errors":["wrong.toml:1: namme: there is no such key; did you mean name?","wrong.toml:2: ttl`},
+		{"config check wrong.toml --name a", exit.Misused, `"correct":false,"errors":["wrong.toml: namme: there is no such key; did you mean name?","wrong.toml: ttl`},
 		{"config print", exit.OK, `{"name":"ttl","type":"duration","default":"\"5s\"","meaning":"how long`},
 		{"tls init --dir next", exit.OK, `{"file":"next/ca.pem","key":"next/ca-key.pem","until":"`},
 		{"tls issue billing --program", exit.OK, `{"file":"billing.pem","key":"billing-key.pem","kind":"program","name":"billing","until":"`},

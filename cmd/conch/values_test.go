@@ -158,8 +158,8 @@ func TestDoubtfulValues(t *testing.T) {
 		}
 	}
 	_, _, stderr := runConch(t, "config", "check", "a.toml")
-	want := "conch: warning: a.toml:3: rules is empty, so the setting is off or has its default; give a value, or leave it out\n" +
-		"conch: a.toml:2: dir: " + filepath.Join(home, "file") + " is not a directory\n"
+	want := "conch: warning: a.toml: rules is empty, so the setting is off or has its default; give a value, or leave it out\n" +
+		"conch: a.toml: dir: " + filepath.Join(home, "file") + " is not a directory\n"
 	if !strings.HasPrefix(stderr, want) {
 		t.Errorf("conch config check says:\n%swant:\n%s", stderr, want)
 	}

@@ -31,8 +31,8 @@ func TestConfigCheckOfMember(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"no-vote = true\nserve = ':7420'\n": "is correct for the member in " + dir,
-		"tls-cert = 'a.pem'\n":              ":1: tls-cert needs a list of peers",
-		"replace-after = 'soon'\n":          ":1: replace-after \"soon\"",
+		"tls-cert = 'a.pem'\n":              ".toml: tls-cert needs a list of peers",
+		"replace-after = 'soon'\n":          ".toml: replace-after \"soon\"",
 	} {
 		code, stdout, stderr := runConch(t, "config", "check", writeConfig(t, text), "--dir", dir, "--name", "a", "--invitation-file", invitation)
 		if !strings.Contains(stdout+stderr, want) || (code == exit.OK) != (stderr == "") {

@@ -26,17 +26,17 @@ func TestCheckAsThePeer(t *testing.T) {
 	}{
 		{host + "serve = ':7420'\nrules = 'DIR/rules.toml'", "", exit.OK},
 		{host + "rules = 'DIR/rules.toml'", `"program:ci" matches nobody`, exit.OK},
-		{host + "serve = ':99999'", "a.toml:5: serve: ", exit.Misused},
-		{"listen = '127.0.0.1:99999'", "a.toml:3: listen: ", exit.Misused},
+		{host + "serve = ':99999'", "a.toml: serve: ", exit.Misused},
+		{"listen = '127.0.0.1:99999'", "a.toml: listen: ", exit.Misused},
 		{"listen = ':7400'", "systemctl edit conch", exit.Misused},
-		{"listen = ':7400'\nplain-text = false", "a.toml:4: plain-text: ", exit.Misused},
+		{"listen = ':7400'\nplain-text = false", "a.toml: plain-text: ", exit.Misused},
 		{"listen = ':7400'\nplain-text = true", "", exit.OK},
 		{host + "plain-text = true", "has no effect with", exit.OK},
 		{"dir = 'DIR/ca.pem'", "is not a directory", exit.Misused},
 		{"socket = '/" + strings.Repeat("x", 200) + "'", "choose a shorter one", exit.Misused},
 		{"tls-cert = 'DIR/host.pem'", "unless tls-names says", exit.Misused},
-		{"tls-cert = 'DIR/host.pem'\ntls-names = '*.example.org'", "a.toml:4: tls-names: ", exit.Misused},
-		{"tls-cert = 'DIR/old.pem'", "a.toml:3: tls-cert: the certificate of peer a expired at", exit.Misused},
+		{"tls-cert = 'DIR/host.pem'\ntls-names = '*.example.org'", "a.toml: tls-names: ", exit.Misused},
+		{"tls-cert = 'DIR/old.pem'", "a.toml: tls-cert: the certificate of peer a expired at", exit.Misused},
 		{"tls-cert = 'DIR/old.pem'\ntls-domain = 'staging'", "allows only staging", exit.Misused},
 	} {
 		path := filepath.Join(dir, "a.toml")

@@ -39,7 +39,7 @@ func TestCheckRules(t *testing.T) {
 		want       string // F stands for the path
 	}{
 		{"right", right, nil, exit.OK, "F is correct\n"},
-		{"an error", strings.Replace(right, "take", "tale", 1), nil, exit.Misused, "conch: F:4: may: there is no word \"tale\"; did you mean \"take\"?\nTry 'rules check --help'.\n"},
+		{"an error", strings.Replace(right, "take", "tale", 1), nil, exit.Misused, "conch: F:1: may: there is no word \"tale\"; did you mean \"take\"?\nTry 'rules check --help'.\n"},
 		{"a rule that nothing reaches", right + right[strings.LastIndex(right, "[[rule]]"):], nil, exit.OK, "changes nothing"},
 		{"a decision", right, []string{"--who", "program:billing", "--lock", "invoices"}, exit.OK,
 			"program:billing and lock invoices:\n  see   yes, by the rule in line 1\n  take  yes, by the rule in line 1\n  ask   no\n  end   no\n"},

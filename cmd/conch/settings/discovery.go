@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"sort"
-	"strings"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/discovery"
@@ -54,8 +53,7 @@ func (l *loader) checkPeers() error {
 		return nil
 	}
 	i := sort.Search(len(l.PeerList), func(i int) bool { return check(i+1) != nil })
-	name, _, _ := strings.Cut(l.PeerList[i], "=")
-	return exit.With(exit.Misused, &FlagError{Flag: "peer", Peer: name, What: fmt.Errorf(" %q: %w", l.PeerList[i], errors.Unwrap(check(i+1)))})
+	return exit.With(exit.Misused, &FlagError{Flag: "peer", What: fmt.Errorf(" %q: %w", l.PeerList[i], errors.Unwrap(check(i+1)))})
 }
 
 // gossipPort is where package serf gossips by default.

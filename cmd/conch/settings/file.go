@@ -21,7 +21,7 @@ type File struct {
 	Text       []byte   // as it was read
 	Overridden []string // a warning for each key to which the command line gives another value
 
-	lines map[string]int  // where the file gives a key, or a peer as peers.NAME
+	given map[string]bool // flags that have their values from the file
 	wrong map[string]bool // keys whose values could not be read
 }
 
@@ -39,18 +39,17 @@ func (c *File) read(path string, flags *pflag.FlagSet) []error {
 	return c.parse(text, flags)
 }
 
-// lineError is an error about a key of a file.
-type lineError struct {
+// keyError is an error about a key of a file.
+type keyError struct {
 	path string
-	line int
 	key  string
 	what error // It follows the key.
 }
 
-func (e *lineError) Error() string { return fmt.Sprintf("%s:%d: %s%v", e.path, e.line, e.key, e.what) }
-func (e *lineError) Unwrap() error { return e.what }
+func (e *keyError) Error() string { return fmt.Sprintf("%s: %s%v", e.path, e.key, e.what) }
+func (e *keyError) Unwrap() error { return e.what }
 
-// locate makes errors about flags name the place in the file that gave them. It
+// locate makes errors about flags name the file and the key that gave them. It
 // leaves those alone that have nothing to do with the file.
 func (c *File) locate(err error) error {
 	var located []error
@@ -63,17 +62,10 @@ func (c *File) locate(err error) error {
 // place does that for one error.
 func (c *File) place(err error) error {
 	wrong, ok := errors.AsType[*FlagError](err)
-	if !ok {
+	if !ok || !c.given[wrong.Flag] {
 		return err
 	}
-	line := c.lines[wrong.Flag]
-	if one := c.lines[peersTable+"."+wrong.Peer]; wrong.Peer != "" && one > 0 {
-		line = one
-	}
-	if line == 0 {
-		return err
-	}
-	located := &lineError{c.Path, line, wrong.Flag, wrong.What}
+	located := &keyError{c.Path, wrong.Flag, wrong.What}
 	if coded, ok := errors.AsType[exit.Error](err); ok {
 		return exit.With(coded.Code, located)
 	}

@@ -50,7 +50,7 @@ func TestConfigKeys(t *testing.T) {
 		c := File{Path: "f"}
 		wrong := c.parse(fmt.Appendf(nil, "%s = %s\n", flag.Name, inFile), read)
 		if notInFile(flag.Name) {
-			if len(wrong) != 1 || !strings.Contains(wrong[0].Error(), "f:1: "+flag.Name+": it can only be given on the command line") {
+			if len(wrong) != 1 || !strings.Contains(wrong[0].Error(), "f: "+flag.Name+": it can only be given on the command line") {
 				t.Errorf("%s: %v", flag.Name, wrong)
 			}
 			return
@@ -63,10 +63,10 @@ func TestConfigKeys(t *testing.T) {
 		if len(wrong) > 0 || got.Value.String() != want.Value.String() || !got.Changed || got.Value.String() == got.DefValue {
 			t.Errorf("%s = %s in a file: %v, errors %v; on the command line: %v", flag.Name, inFile, got.Value, wrong, want.Value)
 		}
-		if len(c.lines) != 1 || c.lines[flag.Name] != 1 {
-			t.Errorf("%s is in lines %v", flag.Name, c.lines)
+		if len(c.given) != 1 || !c.given[flag.Name] {
+			t.Errorf("%s has set %v", flag.Name, c.given)
 		}
-		if wrong := c.parse([]byte(flag.Name+" = 2020-01-02\n"), allFlags()); len(wrong) != 1 || !strings.HasPrefix(wrong[0].Error(), "f:1: "+flag.Name+": write ") {
+		if wrong := c.parse([]byte(flag.Name+" = 2020-01-02\n"), allFlags()); len(wrong) != 1 || !strings.HasPrefix(wrong[0].Error(), "f: "+flag.Name+": write ") {
 			t.Errorf("a date as %s: %v", flag.Name, wrong)
 		}
 	})
@@ -84,8 +84,8 @@ func TestConfigPrint(t *testing.T) {
 	}
 	printed := text.String()
 	none := File{Path: "printed"}
-	if wrong := none.parse([]byte(printed), allFlags()); len(wrong) > 0 || len(none.lines) > 0 {
-		t.Errorf("as it is printed: %v, errors %v", none.lines, wrong)
+	if wrong := none.parse([]byte(printed), allFlags()); len(wrong) > 0 || len(none.given) > 0 {
+		t.Errorf("as it is printed: %v, errors %v", none.given, wrong)
 	}
 	key := regexp.MustCompile(`(?m)^# ([a-z-]+ = |\[peers\])`)
 	inForce := key.ReplaceAllString(printed, "$1")
@@ -96,7 +96,7 @@ func TestConfigPrint(t *testing.T) {
 		t.Errorf("in force: %v\n%s", wrong, inForce)
 	}
 	flags.VisitAll(func(flag *pflag.Flag) {
-		if !notInFile(flag.Name) && all.lines[flag.Name] == 0 {
+		if !notInFile(flag.Name) && !all.given[flag.Name] {
 			t.Errorf("there is no %s", flag.Name)
 		}
 	})
@@ -106,22 +106,6 @@ func TestConfigPrint(t *testing.T) {
 	l.readPorts(&wrong)
 	if err := errors.Join(errors.Join(wrong...), o.Check(), l.peer.Check()); err != nil {
 		t.Errorf("the defaults are wrong: %v", err)
-	}
-}
-
-// To look for the places of keys takes no longer for each of many: else this would take
-// hours.
-func TestPlacesOfMany(t *testing.T) {
-	t.Parallel()
-	var keys strings.Builder
-	for i := range 300_000 {
-		fmt.Fprintf(&keys, "k%d=1\n", i)
-	}
-	for name, text := range map[string]string{"keys": keys.String(), "dots": "a" + strings.Repeat(".a", 500_000) + "=1\n"} {
-		at := placesIn([]byte(text))
-		if want := strings.Count(text, "\n"); len(at.keys) != want || name == "keys" && at.keys["k299999"] != want {
-			t.Errorf("%s: %d keys, the last in line %d", name, len(at.keys), at.keys["k299999"])
-		}
 	}
 }
 
@@ -149,7 +133,7 @@ func FuzzConfig(f *testing.F) {
 		}
 		for _, err := range wrong {
 			var line int
-			if strings.HasPrefix(err.Error(), "f:") {
+			if _, namesKey := errors.AsType[*keyError](err); !namesKey && strings.HasPrefix(err.Error(), "f:") {
 				if _, scan := fmt.Sscanf(err.Error(), "f:%d:", &line); scan != nil || line < 1 || line > lines {
 					t.Errorf("%q: %v", text, err)
 				}

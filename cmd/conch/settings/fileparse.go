@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,7 +8,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/pelletier/go-toml/v2/unstable"
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/discovery"
@@ -23,89 +21,88 @@ const peersTable = "peers"
 
 // parse reads the text of a file, as read does.
 func (c *File) parse(text []byte, flags *pflag.FlagSet) []error {
-	c.lines, c.wrong = make(map[string]int), make(map[string]bool)
-	text, values, err := tomlfile.Parse(c.Path, text)
+	c.given, c.wrong = make(map[string]bool), make(map[string]bool)
+	_, values, err := tomlfile.Parse(c.Path, text)
 	if err != nil {
 		return []error{err}
 	}
-	at := placesIn(text)
-	keys := slices.SortedFunc(maps.Keys(values), func(a, b string) int { return at.keys[a] - at.keys[b] })
+
 	var wrong []error
-	for _, key := range keys {
-		report := func(line int, err error) {
-			wrong = append(wrong, &lineError{c.Path, line, key, fmt.Errorf(": %w", err)})
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		for _, err := range single(c.readKey(key, values, flags)) {
+			wrong = append(wrong, &keyError{c.Path, key, fmt.Errorf(": %w", err)})
 		}
-		name := key
-		if key == peersTable {
-			name = "peer"
-			if _, both := values[name]; both {
-				report(at.keys[key], fmt.Errorf("peer in line %d also lists the peers: remove one of the two", at.keys[name]))
-				continue
-			}
-		}
-		flag := flags.Lookup(name)
-		if flag == nil || notInFile(name) {
-			report(at.keys[key], unknownKey(key, flags))
-			continue
-		}
-		if flag.Changed {
-			if text, ok := values[key].(string); ok && flag.Value.Type() == "string" && text != flag.Value.String() {
-				c.Overridden = append(c.Overridden, fmt.Sprintf("%s:%d: %s has no effect: the command line has --%s %s", c.Path, at.keys[key], key, name, flag.Value))
-			}
-			continue // the command line wins
-		}
-		c.lines[name] = at.keys[key]
-		flag.Changed = true // even if it is wrong: then it is not missing, too
-		before := len(wrong)
-		if key == peersTable {
-			c.readPeers(values, flags, at, report)
-		} else if err := setFlag(flag, values[key]); err != nil {
-			report(at.keys[key], err)
-		}
-		c.wrong[name] = len(wrong) > before
 	}
 	return wrong
 }
 
-// readPeers reads the table of peers.
-func (c *File) readPeers(values map[string]any, flags *pflag.FlagSet, at places, report func(line int, err error)) {
+// readKey gives a flag the value of a key, unless the command line has set that flag.
+func (c *File) readKey(key string, values map[string]any, flags *pflag.FlagSet) (err error) {
+	name := key
+	if key == peersTable {
+		name = "peer"
+		if _, both := values[name]; both {
+			return errors.New("the key peer also lists the peers: remove one of the two")
+		}
+	}
+	flag := flags.Lookup(name)
+	if flag == nil || notInFile(name) {
+		return unknownKey(key, flags)
+	}
+
+	if flag.Changed {
+		if text, ok := values[key].(string); ok && flag.Value.Type() == "string" && text != flag.Value.String() {
+			c.Overridden = append(c.Overridden, fmt.Sprintf("%s: %s has no effect: the command line has --%s %s", c.Path, key, name, flag.Value))
+		}
+		return nil
+	}
+
+	if key == peersTable {
+		err = readPeers(values, flags)
+	} else {
+		err = setFlag(flag, values[key])
+	}
+	flag.Changed = true // A wrong value must not be reported as missing, too.
+	c.given[name], c.wrong[name] = true, err != nil
+	return err
+}
+
+// readPeers reads the table of peers. The error joins those of all peers.
+func readPeers(values map[string]any, flags *pflag.FlagSet) error {
 	table, ok := values[peersTable].(map[string]any)
 	if !ok {
-		report(at.keys[peersTable], errors.New(`write a table, as in [peers] and then a = "10.0.0.1:7400"`))
-		return
+		return errors.New(`write a table, as in [peers] and then a = "10.0.0.1:7400"`)
 	}
 	if len(table) == 0 {
-		report(at.keys[peersTable], errors.New(`no peers; write one per line, as in a = "10.0.0.1:7400"`))
-		return
+		return errors.New(`no peers; write one per line, as in a = "10.0.0.1:7400"`)
 	}
+
 	// A key that was written below [peers] would be one peer more. A peer may be called like a
 	// key: then it is this one, or named among the voters.
 	names := slices.Sorted(maps.Keys(table))
 	voters, _ := values["voters"].([]any)
 	for _, name := range names {
 		if flags.Lookup(name) != nil && !notInFile(name) && values["name"] != name && !slices.Contains(voters, any(name)) {
-			report(at.peers[name], fmt.Errorf("%s is a setting, not a peer: write it above [peers]", name))
-			return
+			return fmt.Errorf("%s is a setting, not a peer: write it above [peers]", name)
 		}
 	}
+
 	var list []string
+	var wrong []error
 	for _, peer := range names {
-		line := at.peers[peer]
 		addr, ok := table[peer].(string)
 		if !ok {
-			report(line, fmt.Errorf(`%s: write the address in quotes, as in "10.0.0.1:7400"; a name with dots needs quotes, too`, peer))
+			wrong = append(wrong, fmt.Errorf(`%s: write the address in quotes, as in "10.0.0.1:7400"; a name with dots needs quotes, too`, peer))
 			continue
 		}
 		if _, err := discovery.Static(discovery.Peers{peer: addr}).Peers(); err != nil {
-			report(line, err)
+			wrong = append(wrong, err)
 			continue
 		}
-		c.lines[peersTable+"."+peer] = line
 		list = append(list, peer+"="+addr)
 	}
-	if err := flags.Lookup("peer").Value.(pflag.SliceValue).Replace(list); err != nil {
-		report(at.keys[peersTable], err)
-	}
+	wrong = append(wrong, flags.Lookup("peer").Value.(pflag.SliceValue).Replace(list))
+	return errors.Join(wrong...)
 }
 
 // setFlag gives a flag a value of the file.
@@ -162,54 +159,6 @@ func wanted(flag *pflag.Flag) string {
 	default:
 		return "a whole number, without quotes"
 	}
-}
-
-// places are the lines in which a text has its keys, and the names in its table of
-// peers.
-type places struct{ keys, peers map[string]int }
-
-// placesIn finds them in a text that can be read. The library's decoder does not tell.
-func placesIn(text []byte) places {
-	at := places{make(map[string]int), make(map[string]int)}
-	line, counted := 1, 0
-	note := func(lines map[string]int, name string, key *unstable.Node) {
-		if lines[name] == 0 {
-			offset := int(key.Raw.Offset) // keys come in order: no line is counted twice
-			line, counted = line+bytes.Count(text[counted:offset], []byte("\n")), offset
-			lines[name] = line
-		}
-	}
-	// walk notes a key below a path, and returns what its path begins with.
-	walk := func(path []string, key unstable.Iterator) []string {
-		for key.Next() && len(path) < 2 {
-			name := string(key.Node().Data)
-			switch {
-			case len(path) == 0:
-				note(at.keys, name, key.Node())
-			case path[0] == peersTable:
-				note(at.peers, name, key.Node())
-			}
-			path = append(slices.Clone(path), name)
-		}
-		return path
-	}
-	var parser unstable.Parser
-	parser.Reset(text)
-	var table []string
-	for parser.NextExpression() {
-		expression := parser.Expression()
-		if expression.Kind != unstable.KeyValue {
-			table = walk(nil, expression.Key())
-			continue
-		}
-		path := walk(table, expression.Key())
-		if value := expression.Value(); value.Kind == unstable.InlineTable {
-			for pairs := value.Children(); pairs.Next(); {
-				walk(path, pairs.Node().Key())
-			}
-		}
-	}
-	return at
 }
 
 // unknownKey says what may have been meant.

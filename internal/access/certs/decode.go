@@ -128,8 +128,11 @@ func (f file) privateKey() (crypto.Signer, error) {
 		Scheme pkix.AlgorithmIdentifier
 		Key    []byte
 	}
+	_, err := asn1.Unmarshal(der, &encrypted)
+	encryptedDER := err == nil
+	encryptedPEM := block != nil && strings.Contains(block.Type+block.Headers["Proc-Type"], "ENCRYPTED")
 	switch {
-	case isASN1(der, &encrypted), block != nil && strings.Contains(block.Type+block.Headers["Proc-Type"], "ENCRYPTED"):
+	case encryptedDER || encryptedPEM:
 		return nil, fmt.Errorf("%s is encrypted with a passphrase; write the key without one: openssl pkey -in %[1]s -out NAME-key.pem", f.path)
 	case block == nil:
 		return nil, f.lacks("private key")
@@ -137,40 +140,16 @@ func (f file) privateKey() (crypto.Signer, error) {
 	return nil, fmt.Errorf("%s has a %.40q block that cannot be used: the key must be RSA, ECDSA on P-256, P-384 or P-521, or Ed25519, as openssl genpkey writes it", f.path, block.Type)
 }
 
-// lacks says that a file has no certificate or no key, and how to convert what it has.
+// lacks says that a file has no certificate or no key.
 func (f file) lacks(what string) error {
 	blocks, damage := f.blocks()
-	has := func(suffix string) bool {
-		return slices.ContainsFunc(blocks, func(b *pem.Block) bool { return strings.HasSuffix(b.Type, suffix) })
-	}
-	var pkcs12 struct {
-		Version int
-		Content struct{ Type asn1.ObjectIdentifier }
-	}
-	var pkcs7 struct{ Type asn1.ObjectIdentifier }
 	switch {
-	case isASN1(f.data, &pkcs12) && pkcs12.Version == 3:
-		return fmt.Errorf("%s is a PKCS #12 archive; convert it: openssl pkcs12 -in %[1]s -noenc -out NAME.pem", f.path)
-	case isASN1(f.data, &pkcs7):
-		return fmt.Errorf("%s is a PKCS #7 bundle; convert it: openssl pkcs7 -inform DER -in %[1]s -print_certs -out NAME.pem", f.path)
-	case has("PKCS7"):
-		return fmt.Errorf("%s is a PKCS #7 bundle; convert it: openssl pkcs7 -in %[1]s -print_certs -out NAME.pem", f.path)
-	case has("TRUSTED CERTIFICATE"):
-		return fmt.Errorf("%s is in OpenSSL's own format; convert it: openssl x509 -in %[1]s -out NAME.pem", f.path)
-	case has("CERTIFICATE REQUEST"):
-		return fmt.Errorf("%s is a request for a certificate; have an authority sign it", f.path)
 	case len(blocks) > 0:
 		return fmt.Errorf("%s: it has no %s in PEM format, but a %.40q block; is it the right file?", f.path, what, blocks[0].Type)
 	case damage != nil:
 		return fmt.Errorf("%s has no PEM data that is complete; copy it again", f.path)
 	}
-	return fmt.Errorf("%s has no PEM data, and no %s in DER; conch tls makes certificates and keys", f.path, what)
-}
-
-// isASN1 reports whether data begins with the fields of a struct, and fills them in.
-func isASN1(data []byte, into any) bool {
-	_, err := asn1.Unmarshal(data, into)
-	return err == nil
+	return fmt.Errorf("%s has no PEM data, and no %s in DER; convert it with openssl, or make one with conch tls", f.path, what)
 }
 
 // ReadCertificates returns the certificates of a file. Without an error there is at least one.

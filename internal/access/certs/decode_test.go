@@ -73,9 +73,9 @@ func TestFilesOfOtherTools(t *testing.T) {
 		{name: "a key of SSH", key: block("OPENSSH PRIVATE KEY", []byte{1}, nil), want: "as openssl genpkey writes it"},
 		{name: "P-224", cert: ct.PEM(weak), key: weak.KeyPEM(t), want: "TLS cannot use such a key"},
 		{name: "for servers only", cert: ct.PEM(web), key: web.KeyPEM(t), want: "usage clientAuth"},
-		{name: "PKCS #12", cert: string(must(asn1.Marshal(archive{3, data}))), want: "openssl pkcs12"},
-		{name: "PKCS #7", ca: string(must(asn1.Marshal(data))), want: "openssl pkcs7 -inform DER"},
-		{name: "a request", cert: block("CERTIFICATE REQUEST", []byte{1}, nil), want: "have an authority sign it"},
+		{name: "PKCS #12", cert: string(must(asn1.Marshal(archive{3, data}))), want: "tls.crt has no PEM data, and no certificate in DER"},
+		{name: "PKCS #7", ca: string(must(asn1.Marshal(data))), want: "ca.crt has no PEM data, and no certificate in DER"},
+		{name: "a request", cert: block("CERTIFICATE REQUEST", []byte{1}, nil), want: `but a "CERTIFICATE REQUEST" block`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -84,7 +84,7 @@ func TestFollow(t *testing.T) {
 
 		f.write("[[rule]]\nwho = \"user:anna\"\nlocks = \"y*y\"\nmay = \"take\"\n")
 		time.Sleep(time.Hour)
-		f.expect("y", "the old ones stay in force: "+f.path+":3: locks")
+		f.expect("y", "the old ones stay in force: "+f.path+":1: locks")
 
 		if err := os.Remove(f.path); err != nil {
 			t.Fatal(err)

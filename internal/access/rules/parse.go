@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
-	"github.com/pelletier/go-toml/v2/unstable"
+	"github.com/pelletier/go-toml/v2"
 
 	"github.com/conchlock/conch/internal/access/rights"
 	"github.com/conchlock/conch/internal/text/tomlfile"
@@ -24,23 +25,34 @@ const (
 var keys = []string{keyWho, keyLocks, keyMay}
 
 // Parse reads the rules of a file. The error joins all that is wrong with them, and
-// warnings say what is suspicious, each as NAME:LINE: reason.
+// warnings say what is suspicious, each as NAME:LINE: reason. The line is the rule's first.
 func Parse(name string, file []byte, lookup Lookup) (s *Set, warnings []string, err error) {
 	return parseFor(Proofs{Socket: true, Certificates: true}, name, file, lookup)
 }
 
 // parseFor is Parse for a peer that takes only some proofs.
 func parseFor(proofs Proofs, name string, file []byte, lookup Lookup) (s *Set, warnings []string, err error) {
-	text, _, err := tomlfile.Parse(name, file)
+	text, values, err := tomlfile.Parse(name, file)
 	if err != nil {
 		return nil, nil, err
 	}
-	p := parser{name: name, text: text, lookup: lookup, proofs: proofs}
-	p.tree.Reset(text)
-	for p.tree.NextExpression() {
-		p.expression(p.tree.Expression())
+
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if key != table {
+			return nil, nil, fmt.Errorf("%s: %s: write [[%s]] before each rule, and nothing outside the rules", name, key, table)
+		}
 	}
-	p.finish()
+	tables, isList := values[table].([]any)
+	lines := ruleLines(text)
+	if len(values) > 0 && (!isList || len(tables) != len(lines)) {
+		return nil, nil, fmt.Errorf("%s: %s: write [[%[2]s]], with two brackets, before each rule", name, table)
+	}
+
+	p := parser{name: name, lookup: lookup, proofs: proofs}
+	for i, line := range lines {
+		fields, _ := tables[i].(map[string]any)
+		p.rules = append(p.rules, p.rule(line, fields))
+	}
 	if len(p.rules) == 0 && len(p.wrong) == 0 {
 		p.warn(1, "there are no rules, so nobody may do anything; to allow something, write [[rule]] and then who, locks and may")
 	}
@@ -54,17 +66,30 @@ func parseFor(proofs Proofs, name string, file []byte, lookup Lookup) (s *Set, w
 	return s, p.warnings, nil
 }
 
-// parser reads a text that is known to be TOML. The library's decoder does not tell in
-// which line a value is.
+// ruleLines returns the line in which each rule of a valid text begins. The decoder tells positions only
+// in its errors, and a struct without fields makes each table an error.
+func ruleLines(text []byte) (lines []int) {
+	err := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields().Decode(&struct{}{})
+	unknown, ok := errors.AsType[*toml.StrictMissingError](err)
+	if !ok {
+		return nil
+	}
+
+	for _, at := range unknown.Errors {
+		if slices.Equal(at.Key(), []string{table}) {
+			line, _ := at.Position()
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// parser collects the rules of a file, and what is wrong with them.
 type parser struct {
 	name     string
-	text     []byte
 	lookup   Lookup
 	proofs   Proofs
-	tree     unstable.Parser
 	rules    []rule
-	open     *rule // whose keys come now
-	seen     []string
 	wrong    []error
 	warnings []string
 }
@@ -77,111 +102,89 @@ func (p *parser) warn(line int, format string, args ...any) {
 	p.warnings = append(p.warnings, fmt.Sprintf("%s:%d: %s", p.name, line, fmt.Sprintf(format, args...)))
 }
 
-// line returns the line of a part of the text.
-func (p *parser) line(at unstable.Range) int {
-	return 1 + bytes.Count(p.text[:at.Offset], []byte("\n"))
-}
-
-// expression reads the head of a rule, or one of its keys.
-func (p *parser) expression(e *unstable.Node) {
-	key := e.Key()
-	key.Next()
-	name, line := string(key.Node().Data), p.line(key.Node().Raw)
-	plain := key.IsLast()
-	switch {
-	case e.Kind == unstable.ArrayTable && name == table && plain:
-		p.finish()
-		p.open = &rule{line: line}
-	case e.Kind != unstable.KeyValue || name == table:
-		p.finish()
-		p.report(line, "%s: write [[%s]], with two brackets, before each rule", name, table)
-	case p.open == nil && len(p.rules) == 0 && len(p.wrong) == 0:
-		p.report(line, "%s: write [[%s]] before each rule", name, table)
-	case p.open == nil: // that has been said
-	case !plain || !slices.Contains(keys, name):
-		if near := words.Nearest(name, keys); near != "" {
-			p.report(line, "%s: there is no such key; did you mean %s?", name, near)
-			p.seen = append(p.seen, near)
-			return
+// rule reads the rule that begins in a line.
+func (p *parser) rule(line int, fields map[string]any) rule {
+	r := rule{line: line}
+	var misspelled []string
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		if slices.Contains(keys, key) {
+			continue
 		}
-		p.report(line, "%s: there is no such key; a rule has who, locks and may", name)
-	default:
-		p.seen = append(p.seen, name)
-		p.values(name, line, e.Value())
+		if near := words.Nearest(key, keys); near != "" {
+			p.report(line, "%s: there is no such key; did you mean %s?", key, near)
+			misspelled = append(misspelled, near)
+		} else {
+			p.report(line, "%s: there is no such key; a rule has who, locks and may", key)
+		}
 	}
+
+	for _, key := range keys {
+		if value, ok := fields[key]; ok {
+			p.values(&r, key, value)
+		} else if !slices.Contains(misspelled, key) {
+			p.report(line, "the rule has no key %s; each needs who, locks and may", key)
+		}
+	}
+
+	if r.may&Voters != 0 && len(r.locks) > 0 && !rights.All().Within(r.locks) {
+		p.report(line, `the voters belong to all locks, so a rule with "voters" needs locks = "*"`)
+	}
+	return r
 }
 
 // values reads what a key has: a text, or a list of them.
-func (p *parser) values(key string, line int, value *unstable.Node) {
-	if value.Kind != unstable.Array {
-		p.value(key, line, value)
-		return
+func (p *parser) values(r *rule, key string, value any) {
+	list, isList := value.([]any)
+	if !isList {
+		list = []any{value}
 	}
-	if value.Child() == nil {
-		p.report(line, "%s: the list is empty, so the rule would allow nothing", key)
+	if len(list) == 0 {
+		p.report(r.line, "%s: the list is empty, so the rule would allow nothing", key)
 	}
-	for list := value.Children(); list.Next(); {
-		p.value(key, max(line, p.line(list.Node().Raw)), list.Node())
+
+	for _, element := range list {
+		if err := p.value(r, key, element); err != nil {
+			p.report(r.line, "%s: %w", key, err)
+		}
 	}
 }
 
 // value reads one text.
-func (p *parser) value(key string, line int, value *unstable.Node) {
-	if value.Kind != unstable.String {
-		p.report(line, `%s: write a string in quotes, or a list of them, as in ["a", "b"]`, key)
-		return
+func (p *parser) value(r *rule, key string, value any) error {
+	text, ok := value.(string)
+	if !ok {
+		return errors.New(`write a string in quotes, or a list of them, as in ["a", "b"]`)
 	}
-	var err error
-	switch text := string(value.Data); key {
-	case keyWho:
-		err = p.who(line, text)
+
+	switch key {
 	case keyLocks:
-		var lock rights.Pattern
-		lock, err = rights.ParsePattern(text)
-		p.open.locks = append(p.open.locks, lock)
+		lock, err := rights.ParsePattern(text)
+		r.locks = append(r.locks, lock)
+		return err
 	case keyMay:
-		var do Action
-		do, err = rights.ParseAction(text)
-		p.open.may |= do
+		do, err := rights.ParseAction(text)
+		r.may |= do
+		return err
 	}
-	if err != nil {
-		p.report(line, "%s: %w", key, err)
-	}
+	return p.who(r, text)
 }
 
 // who reads one name. A name that matches nobody allows nothing, so it is only worth a warning.
-func (p *parser) who(line int, typed string) error {
-	p.open.typed = append(p.open.typed, typed)
+func (p *parser) who(r *rule, typed string) error {
+	r.typed = append(r.typed, typed)
 	who, err := principal(typed, p.lookup)
 	switch {
 	case errors.Is(err, errUnknown):
-		p.warn(line, "%s: this machine has no such user or group, so the rule does not apply to %s", keyWho, typed)
+		p.warn(r.line, "%s: this machine has no such user or group, so the rule does not apply to %s", keyWho, typed)
 	case errors.Is(err, errNobody):
-		p.warn(line, "%s: %v", keyWho, err)
+		p.warn(r.line, "%s: %v", keyWho, err)
 	case err != nil:
 		return err
 	default:
 		if why := p.proofs.unprovable(who); why != "" {
-			p.warn(line, "%s: %q %v: %s", keyWho, typed, errNobody, why)
+			p.warn(r.line, "%s: %q %v: %s", keyWho, typed, errNobody, why)
 		}
-		p.open.who = append(p.open.who, who)
+		r.who = append(r.who, who)
 	}
 	return nil
-}
-
-// finish ends a rule.
-func (p *parser) finish() {
-	if p.open == nil {
-		return
-	}
-	for _, key := range keys {
-		if !slices.Contains(p.seen, key) {
-			p.report(p.open.line, "the rule has no key %s; each needs who, locks and may", key)
-		}
-	}
-	if r := p.open; r.may&Voters != 0 && len(r.locks) > 0 && !rights.All().Within(r.locks) {
-		p.report(r.line, `the voters belong to all locks, so a rule with "voters" needs locks = "*"`)
-	}
-	p.rules = append(p.rules, *p.open)
-	p.open, p.seen = nil, nil
 }

@@ -30,7 +30,7 @@ func TestMatchesNobody(t *testing.T) {
 		if err != nil || len(warnings) != 1 || !s.Allowed(nobody, Take, "x") {
 			t.Fatalf("%s: %v, %q", c.who, err, warnings)
 		}
-		if w := warnings[0]; !strings.HasPrefix(w, fmt.Sprintf("F:2: who: %q matches nobody: ", c.who)) || !strings.Contains(w, c.want) {
+		if w := warnings[0]; !strings.HasPrefix(w, fmt.Sprintf("F:1: who: %q matches nobody: ", c.who)) || !strings.Contains(w, c.want) {
 			t.Errorf("got %s, want %s", w, c.want)
 		}
 	}

@@ -130,7 +130,7 @@ func (l line) check() error {
 	case strings.Contains(l.text, "\x00"):
 		return errors.New("the line has a NUL byte: save the file as UTF-8 text")
 	case strings.Contains(l.text, "\r"): // An editor may show a job behind it on a line of its own.
-		return errors.New("the line has a carriage return in its middle: save the file with one kind of line ending")
+		return errors.New("the line has a carriage return in its middle: save the file with LF or CRLF as its line ending")
 	case strings.Contains(l.text, "\uFEFF"):
 		return errors.New("the line has a byte-order mark in its middle, as where two files were joined: replace the mark by a newline")
 	case l.kind != plainComment && len(l.text) > maxLine:

@@ -326,8 +326,5 @@ func (r *Reader) begin(file io.ReadCloser, name string) {
 	if r.in == nil {
 		r.in = bufio.NewReaderSize(nil, 1<<16)
 	}
-	r.in.Reset(file)
-	if first, _ := r.in.Peek(2); plain.Marked(first) {
-		r.in = bufio.NewReaderSize(plain.Reader(r.in), 1<<16)
-	}
+	r.in.Reset(plain.Reader(file))
 }

@@ -36,17 +36,9 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 	return data, nil
 }
 
-// Text returns the text of a file in UTF-8, without a mark, and with ends of lines that
-// bytes.Lines finds: where only carriage returns end lines, those become line feeds. All
-// else stays as it is.
+// Text returns the text of a file in UTF-8, without a mark. All else stays as it is.
 func Text(file []byte) []byte {
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), file)
-	if err != nil {
-		text = file
-	}
-	if bytes.IndexByte(text, '\n') < 0 {
-		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
-	}
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), file) // It replaces damaged UTF-16, and does not fail.
 	return text
 }
 
@@ -67,13 +59,4 @@ var errEncoding = errors.New("not UTF-8 text; save the file as UTF-8")
 // Reader is Text for a file that is read in pieces.
 func Reader(file io.Reader) io.Reader {
 	return transform.NewReader(file, unicode.BOMOverride(transform.Nop))
-}
-
-// Marked says that a file begins with a mark, by its first two bytes.
-func Marked(first []byte) bool {
-	switch string(first) {
-	case "\xef\xbb", "\xff\xfe", "\xfe\xff":
-		return true
-	}
-	return false
 }

@@ -9,12 +9,12 @@ func TestText(t *testing.T) {
 	t.Parallel()
 	utf16 := "\xff\xfe" + strings.Join(strings.Split("a\r\nb", ""), "\x00") + "\x00"
 	for file, want := range map[string]string{
-		"a\nb":       "a\nb",
-		"\ufeffa\nb": "a\nb",
-		utf16:        "a\r\nb",
-		"a\rb\r":     "a\nb\n",
-		"a\r\nb\rc":  "a\r\nb\rc",
-		"B\xfcro":    "B\xfcro",
+		"a\nb":           "a\nb",
+		"\ufeffa\nb":     "a\nb",
+		utf16:            "a\r\nb",
+		"\xff\xfea\x00b": "a\ufffd",
+		"a\r\nb\rc":      "a\r\nb\rc",
+		"B\xfcro":        "B\xfcro",
 	} {
 		if got := string(Text([]byte(file))); got != want {
 			t.Errorf("%q is read as %q, want %q", file, got, want)
