@@ -101,6 +101,17 @@ func TestStalledVoterIsNotLost(t *testing.T) {
 	}
 }
 
+func TestPeerOfAnotherReleaseAdvisesNoRecovery(t *testing.T) {
+	for _, members := range []string{"a b- c-", "a? b- c- d-"} {
+		s := surveyWith(members)
+		s.Peers["b"] = Peer{Refuses: true, Incompatible: true}
+		warnings := strings.Join(s.Health().Warnings, "\n")
+		if strings.Contains(warnings+s.remedy(), "voters recover") || !strings.Contains(warnings, "one release at a time") {
+			t.Errorf("%s: the advice is %q and %q", members, warnings, s.remedy())
+		}
+	}
+}
+
 func TestUnseen(t *testing.T) {
 	for _, c := range []struct {
 		members, silent string

@@ -110,6 +110,12 @@ func (s *Survey) adviseAlone() string {
 		return fmt.Sprintf("%s reaches no other member. %s", s.Self, stallAdvice)
 	}
 
+	// The others may have a majority, which a recovery here would split.
+	if slices.ContainsFunc(s.Voters(), func(name algo.PeerName) bool { return s.Peers[name].Incompatible }) {
+		return fmt.Sprintf("%s reaches no voter, because their releases are too far apart: "+
+			"upgrade one release at a time, or stop all peers and upgrade them together", s.Self)
+	}
+
 	const rejoin = "get an invitation from a present member, stop this peer, and run conch join here"
 	if !s.votes() { // Every new member is in this state for a moment.
 		return fmt.Sprintf("%s is trying to connect to %s. If that keeps failing because the cluster has other voters by now, %s. "+

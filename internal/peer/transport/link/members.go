@@ -156,6 +156,8 @@ type Route struct {
 	Addr string
 	// Refused means that a peer has answered the latest attempt, but the two do not fit.
 	Refused bool
+	// Incompatible means that the reason is their releases, which share no version of the protocol.
+	Incompatible bool
 	// Stalled means that the latest attempt has got a connection, but no answer.
 	Stalled bool
 	// Lag is by how much packets are late on a link that is up, in the worse direction. It is 0 unless
@@ -170,7 +172,9 @@ func (t *Transport) Route(name algo.PeerName) Route {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		r.Stalled = p.stalled && !p.up
-		if r.Refused = p.refused && !p.up; p.up {
+		r.Refused = p.refusal != nil && !p.up
+		r.Incompatible = r.Refused && p.refusal.Cause == CauseVersion
+		if p.up {
 			r.Addr, r.Lag = p.reached, p.lag.longest()
 		}
 	}
