@@ -66,7 +66,7 @@ func TestRestartBehindRefusals(t *testing.T) {
 	})
 }
 
-// The repetition of a Downgrade may reach a proxy or an older peer that does not know the call.
+// The repetition of a Downgrade may reach a proxy that does not know the call.
 // Its refusal says nothing about the first attempt.
 func TestDowngradeRefusedElsewhere(t *testing.T) {
 	inNetwork(t, "unknown call", func(t *testing.T, n *network) {

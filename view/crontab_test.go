@@ -38,7 +38,7 @@ func TestAdviceForALine(t *testing.T) {
 		{"outside the prefix", func(j *view.Job) { j.Name = "a" }, "--rerun /a", "--rerun /a"},
 		{"cut paths", func(j *view.Job) { j.Crontab.File, j.Crontab.Dir = ".../tab", ".../srv" }, "cd DIR && conch cron shop FILE --rerun shop/a", "FILE --rerun shop/a"},
 		{"too long for a message", func(j *view.Job) { j.Crontab.Dir = strings.Repeat("/'", 150) }, "--rerun shop/a", failed + "See conch jobs shop/a"},
-		{"older peer", func(j *view.Job) { j.Crontab = view.Crontab{} }, "conch cron command of its crontab", "conch cron command of its crontab"},
+		{"not declared", func(j *view.Job) { j.Crontab = view.Crontab{} }, "conch cron command of its crontab", "conch cron command of its crontab"},
 		{"retired", func(j *view.Job) { j.Crontab.Retired, j.ExhaustedKeys = true, 1 }, "its line left the crontab shop at 03:00 UTC.", ""},
 		{"failed check", check, "(exit code 2). " + runners, "--runs. " + runners},
 		{"overdue check", func(j *view.Job) { check(j); overdue(j) },

@@ -45,7 +45,7 @@ var admitMistakes = []mistake{
 		by:   "unit",
 	},
 	{
-		what: "a7 ADMIT goes to a peer of an earlier release",
+		what: "a7 ADMIT goes to a peer that needs the token",
 		in:   "relay/internal/holder/acceptsAdmit",
 		old:  "callers > 0 && ",
 		new:  "",

@@ -104,12 +104,12 @@ func TestIgnoresCallersThatAdmitIsNotFor(t *testing.T) {
 	}
 }
 
-// An owner admits only those that have asked for it, which peers of earlier releases never do. It also
+// An owner admits only those that have asked for it. It also
 // needs confirmed numbers, time, room and the memo (rule 61).
 func TestIgnoresRequestsThatCannotBeAdmitted(t *testing.T) {
 	for name, change := range map[string]func(*relay.Token, *relay.Request){
 		"":                      func(*relay.Token, *relay.Request) {},
-		"an earlier release":    func(_ *relay.Token, r *relay.Request) { r.Callers = 0 },
+		"it needs the token":    func(_ *relay.Token, r *relay.Request) { r.Callers = 0 },
 		"too many callers":      func(_ *relay.Token, r *relay.Request) { r.Callers = 5 },
 		"unconfirmed numbers":   func(k *relay.Token, r *relay.Request) { k.Ceiling, r.Callers = k.Number+2, 2 },
 		"less than half a TTL":  func(k *relay.Token, _ *relay.Request) { k.Lease.Length = ttl / 3 },

@@ -258,7 +258,7 @@ func TestCutOffCommandLeavesLaterPause(t *testing.T) {
 	})
 }
 
-// A silent peer of an older release may have an earlier resume waiting, so the pause is stored again.
+// A silent peer may have an earlier resume waiting, so the pause is stored again.
 func TestPauseInDoubtStands(t *testing.T) {
 	withEditors(t, func(t *testing.T, c *conchtest.Cluster, k editor) {
 		h := holdOf(t, c.Peer("b").Mutex("job"))

@@ -13,13 +13,13 @@ import (
 	"github.com/conchlock/conch/internal/sys/env"
 )
 
-// olderStore is the store of a voter of release 0.11, whose full pages have one more memo.
-type olderStore struct {
+// roomierStore is the store of a voter whose full pages have one more memo.
+type roomierStore struct {
 	records.Store
 	texts *atomic.Int64 // how many pages it has sent with their texts
 }
 
-func (s olderStore) List(ctx context.Context, q algo.Query) (algo.Page, error) {
+func (s roomierStore) List(ctx context.Context, q algo.Query) (algo.Page, error) {
 	if !q.Bare {
 		s.texts.Add(1)
 	}
@@ -50,7 +50,7 @@ func TestVotersThatAgreeSendNoTextsForLongerPages(t *testing.T) {
 		var texts atomic.Int64
 		cluster := env.Open(a).Records
 		remote := cluster.Remote
-		cluster.Remote = func(name algo.PeerName) records.Store { return olderStore{remote(name), &texts} }
+		cluster.Remote = func(name algo.PeerName) records.Store { return roomierStore{remote(name), &texts} }
 
 		saved, err := a.Backup(ctx, io.Discard, byOperator)
 		if err != nil || saved != want || texts.Load() != 0 {

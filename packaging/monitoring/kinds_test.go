@@ -30,7 +30,7 @@ func TestEachKindOfWarningHasAnAlertOrAReason(t *testing.T) {
 		view.ProblemSlowLink:      {whyNone: "A lag lowers the failure tolerance, so ConchNoFailureTolerance or ConchPeerNotReady fires once it matters."},
 		view.ProblemVoterMute:     {whyNone: "No peer reports it. Only conch status and conch alerts make the call that finds it."},
 		view.ProblemRules:         {whyNone: "An operator has installed these rules, and locks work as before."},
-		view.ProblemOldRelease:    {whyNone: "It ends with the upgrade, and a client that is refused gets an error."},
+		view.ProblemOldRelease:    {whyNone: "No peer reports it."},
 		view.ProblemStaleSecrets:  {whyNone: "The secret may be unused, and a running client learns the new addresses."},
 		view.ProblemStoreVolatile: {whyNone: "An operator has chosen this setting, which no cluster from conch init can have."},
 	}

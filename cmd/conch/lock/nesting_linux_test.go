@@ -37,7 +37,7 @@ const (
 	ownSession   = `setsid -w "$@"`
 	inBackground = `"$@" & read line`
 	service      = `setsid "$@" & read line`
-	oldService   = `CONCH_HELD_FOR= setsid "$@" & read line` // as under release 0.6
+	bareService  = `CONCH_HELD_FOR= setsid "$@" & read line` // whose environment was cut short
 	behindWriter = `env -u CONCH_HELD_BY "$0" lock $CONCH_LOCK -- true & w=$!; read line; "$@" & read line; kill $w`
 )
 
@@ -75,7 +75,7 @@ func nestedCases(kind holdkind.Kind) []nestedCase {
 		{flags: "--command-only", start: direct, wait: endless, want: itself},
 		{flags: "--command-only", start: service, wait: endless, want: granted},
 		{flags: "--command-only", start: inBackground, wait: endless, want: granted, except: commandFails},
-		{flags: "--command-only", start: oldService, wait: endless, want: granted, except: commandFails},
+		{flags: "--command-only", start: bareService, wait: endless, want: granted, except: commandFails},
 		{flags: "--command-only --once k --rerun", start: service, wait: endless, share: "same", want: granted},
 		{flags: "--command-only --once k", start: script, wait: endless, want: ownJob},
 		{flags: "--command-only --once k", start: ownSession, wait: try, want: ownJob},

@@ -20,7 +20,7 @@ const (
 	// rightsScheme is that of the URI whose query has the rights.
 	rightsScheme = "conch-rights"
 	// limitedMark replaces the end of the hash in the pin of a limited credential, which leaves 192 bits.
-	// It shows that there are rights even after an earlier release has dropped their readable copy.
+	// It shows that there are rights even if the stored configuration lacks their readable copy.
 	limitedMark = "\x00limited"
 )
 

@@ -29,7 +29,7 @@ func FromMessage(kept *conchv1.Memo) (*Memo, error) {
 	proto.Merge(&m.kept, kept)
 	m.kept.Reservation = nil
 	if len(kept.GetNote()) == 0 {
-		m.kept.NoteToken = 0 // Earlier clients leave their token with an empty note.
+		m.kept.NoteToken = 0 // A stored record may have a token with an empty note.
 	}
 	for _, r := range m.kept.GetRuns() {
 		if err := checkRun(r); err != nil {
@@ -48,7 +48,7 @@ func FromMessage(kept *conchv1.Memo) (*Memo, error) {
 	if p := m.kept.GetPause(); p != nil {
 		p.By, p.Reason = shown(p.GetBy(), maxBy), shown(p.GetReason(), maxReason)
 	}
-	if m.succeededSinceFailure() { // A client of an earlier release leaves the output.
+	if m.succeededSinceFailure() { // A stored record may still have the output.
 		m.ageFailures()
 	}
 	m.shrink()

@@ -7,8 +7,6 @@
 //	2026-12-18T03:00/day/Europe/Berlin              the start on the zone's clocks, the unit, and the zone
 //	2026-12-18T06:30:00+01:00/6h+30m/Europe/Berlin  the start, the length, any shift from midnight, and the zone
 //	2026-12-18T03:00+01:00/cron                     a time that a cron expression names
-//
-// Earlier releases treat the last two forms like any key that is not a period.
 package period
 
 import (
@@ -113,7 +111,7 @@ func isUnit(text string) bool { return text == Day || text == Week || text == Mo
 // Cron starts a job at a fixed time once when the clocks repeat that time, and right after the
 // change when they skip it. A job whose minute or hour begins with "*" simply follows the clocks.
 func Cron(text, zone string) (Schedule, error) {
-	// The text is stored, and earlier releases read an abbreviation only in lower case.
+	// The text is stored, and the stored form of an abbreviation is in lower case.
 	words := strings.Fields(text)
 	if len(words) == 1 && strings.HasPrefix(words[0], "@") {
 		text = strings.ToLower(text)

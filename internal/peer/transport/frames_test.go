@@ -78,7 +78,7 @@ func FuzzHello(f *testing.F) {
 	})
 }
 
-// Earlier releases refuse more than 9 wanted voters.
+// The mark travels in the number of wanted voters, where peers of 0.14 look for it.
 func TestMarkInHello(t *testing.T) {
 	if got := encodeHello(hellos()[1]).GetConfiguration().GetPolicy().GetWantVoters(); got != 256+5 {
 		t.Errorf("want_voters is %d", got)

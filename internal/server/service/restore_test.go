@@ -60,7 +60,7 @@ func TestRestoreLeavesRoom(t *testing.T) {
 		}
 		const request = `"author": {"by": "test"}, "aheadOfClock": true, "token": "%d"`
 		if code, answer := calls.call("Records/Restore", fmt.Sprintf(request, algo.MaxRestored+1)); code != connect.CodeInvalidArgument {
-			t.Errorf("an older client gets %v, %s", code, answer)
+			t.Errorf("a direct call gets %v, %s", code, answer)
 		}
 		if env.Open(a).Node.Raise(ctx, algo.MaxRestored+1, true) == nil || p.nextToken() > algo.MaxRestored {
 			t.Fatal("the tokens were raised over the limit")

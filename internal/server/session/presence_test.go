@@ -11,7 +11,7 @@ func TestProbeNeedsItsEcho(t *testing.T) {
 		"sent before the answer": {next: 1},
 		"sent after the answer":  {next: 2, want: true},
 		"retired":                {next: 2, retired: true},
-		"older client":           {want: true},
+		"no number":              {want: true},
 	} {
 		r := new(request)
 		s := &Session{table: new(Table), requests: map[string]*request{r.ID: r}}

@@ -27,13 +27,13 @@ const (
 	netOutage    = "network outage"
 	diskOutage   = "disk outage"
 	jobPause     = "pause of the job"
-	olderClient  = "client that ignores the flag"
+	plainClient  = "client that ignores the flag"
 	shortWait    = "short wait"
 	lateInPeriod = "start near the end of the period"
 )
 
 func disturbances() []string {
-	return []string{oneCrash, allCrash, netOutage, diskOutage, jobPause, olderClient, shortWait, lateInPeriod}
+	return []string{oneCrash, allCrash, netOutage, diskOutage, jobPause, plainClient, shortWait, lateInPeriod}
 }
 
 func TestRetriesOutlastAnOutage(t *testing.T) {
@@ -95,7 +95,7 @@ func (r retryRun) playPeriod(p *retryPeriod) {
 		delay, takes := upTo(r.rng, time.Second), upTo(r.rng, makeupWork)
 		period.Go(func() {
 			<-time.After(delay)
-			r.judgeStart(p, name, r.start(p, name, takes, p.disturbance == olderClient && i == 1))
+			r.judgeStart(p, name, r.start(p, name, takes, p.disturbance == plainClient && i == 1))
 		})
 	}
 	r.disturb(p)
@@ -126,8 +126,8 @@ func (r retryRun) disturb(p *retryPeriod) {
 	}
 }
 
-// start does what conch lock does, with the same decisions. An older client makes one try, at once.
-func (r retryRun) start(p *retryPeriod, name string, takes time.Duration, older bool) error {
+// start does what conch lock does, with the same decisions. A plain client, which lacks the flag, makes one try, at once.
+func (r retryRun) start(p *retryPeriod, name string, takes time.Duration, plain bool) error {
 	var up context.Context
 	if r.locked(func() { up = r.machines[name].up }); up.Err() != nil {
 		return up.Err()
@@ -139,7 +139,7 @@ func (r retryRun) start(p *retryPeriod, name string, takes time.Duration, older 
 	if p.disturbance == shortWait {
 		retry.Deadline = time.Now().Add(retryAfter * 3 / 2)
 	}
-	if !older {
+	if !plain {
 		job = job.With(env.Open(job).Retrying(retry))
 	}
 	for {
@@ -152,10 +152,10 @@ func (r retryRun) start(p *retryPeriod, name string, takes time.Duration, older 
 		}
 		h := &hold{Hold: inner, who: name}
 		r.holds.enter(h, before)
-		r.judgeTry(p, h, takes, older)
+		r.judgeTry(p, h, takes, plain)
 		err = r.runJob(up, &p.jobPeriod, h, time.Now(), takes, false)
 		r.locked(func() { p.stored = p.stored || err == nil })
-		if r.holds.unlock(h, false); older || !errors.Is(err, errTest) {
+		if r.holds.unlock(h, false); plain || !errors.Is(err, errTest) {
 			return err
 		}
 		retry.Failed()
@@ -163,13 +163,13 @@ func (r retryRun) start(p *retryPeriod, name string, takes time.Duration, older 
 }
 
 // judgeTry checks that a try may begin now.
-func (r retryRun) judgeTry(p *retryPeriod, h *hold, takes time.Duration, older bool) {
+func (r retryRun) judgeTry(p *retryPeriod, h *hold, takes time.Duration, plain bool) {
 	r.attempts.begin(h.who, h.Key())
 	r.state.Lock()
 	defer r.state.Unlock()
 	recordsAll := r.changed.Before(p.begins) // A run without a result counts from its beginning.
 	const rounding = 2 * time.Millisecond
-	if passed := time.Since(p.failed); recordsAll && !older && passed < retryAfter-rounding {
+	if passed := time.Since(p.failed); recordsAll && !plain && passed < retryAfter-rounding {
 		r.failf("%s tries again after only %v", h.who, passed)
 	}
 	p.tries++

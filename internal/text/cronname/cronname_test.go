@@ -16,7 +16,7 @@ func TestLabelsAreReadByAllReleases(t *testing.T) {
 		if got, ok := ParseLabel(label); got != r || !ok {
 			t.Errorf("%q is read as %+v, %t", label, got, ok)
 		}
-		// Release 0.10 reads the host and the version from the end of the label.
+		// The host and the version are at the end of the label.
 		if plain := (Runner{Who: r.Who, Version: r.Version}).Label(); !strings.HasSuffix(label, plain) {
 			t.Errorf("%q does not end with %q", label, plain)
 		}

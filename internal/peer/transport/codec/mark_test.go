@@ -11,7 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/node"
 )
 
-// Earlier releases refuse more than 9 wanted voters, and must see no difference without the mark.
+// The mark travels in the number of wanted voters, where peers of 0.14 look for it.
 func TestMarkInMessages(t *testing.T) {
 	ballot := algo.Stamp{Time: 1, Peer: "a", Incarnation: 1}
 	for marked, want := range map[bool]string{false: `want_voters:\s*3\b`, true: `want_voters:\s*259\b`} {

@@ -107,7 +107,7 @@ func stopStep(j view.Job, may *rights.Rights) view.Action {
 }
 
 // poll repeats a question until the context ends: the longer the answer takes, the less often. A source
-// that cannot answer, such as an older peer, may still tell of locks.
+// that cannot answer may still tell of locks.
 func poll(ctx context.Context, source int, tell func(News) error, ask question) {
 	for {
 		began := time.Now()

@@ -54,7 +54,7 @@ function findings(live: Live): Finding[] {
 
 function warnings(live: Live, { name, health }: Status): string[] {
   const texts: string[] = [];
-  for (const voter of health.majority ? health.voters ?? [] : []) { // Without a majority, they are named already.
+  for (const voter of health.majority ? health.voters : []) { // Without a majority, they are named already.
     if (!voter.votes && voter.name !== name) {
       texts.push(voter.state === "down" ? `Voter ${voter.name} is down.` : `Voter ${voter.name} does not vote: ${voter.reason}.`);
     }

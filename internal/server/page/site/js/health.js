@@ -31,7 +31,7 @@ function findings(live) {
 }
 function warnings(live, { name, health }) {
     const texts = [];
-    for (const voter of health.majority ? health.voters ?? [] : []) {
+    for (const voter of health.majority ? health.voters : []) {
         if (!voter.votes && voter.name !== name) {
             texts.push(voter.state === "down" ? `Voter ${voter.name} is down.` : `Voter ${voter.name} does not vote: ${voter.reason}.`);
         }
