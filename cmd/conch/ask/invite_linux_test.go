@@ -112,7 +112,7 @@ func TestInviteAndRevoke(t *testing.T) {
 		t.Errorf("the job has the secret, or has not reached the cluster: %s", job.Err.String())
 	}
 	conchtest.Refuses(t, program(), "status --addr "+f.serve, exit.NoPeer, "insists on TLS")
-	conchtest.Refuses(t, program(), "voters ttl 3s --credential-file "+file, exit.Denied, "may not change the voters")
+	conchtest.Refuses(t, program(), "voters ttl 3s --credential-file "+file, exit.Denied, "does not let it change the voters")
 	conchtest.Refuses(t, program(), "status --credential-file "+f.write("short", secret[:999]), exit.Misused, "truncated")
 
 	f.secret("invite")
@@ -180,8 +180,11 @@ func TestInvitedPortsAndOwner(t *testing.T) {
 	if err := os.Chmod(f.dir, 0o711); err != nil {
 		t.Fatal(err)
 	}
-	for command, code := range map[string]int{"status": exit.OK, "invite": exit.Denied} {
-		cmd := child.Self(command, "--addr", f.socket)
+	const unlock, ttl = "unlock x --force --reason test", "voters ttl 9s --dry-run"
+	conchtest.Refuses(t, program(), unlock+" --addr "+f.socket, exit.False, "nobody holds")
+	f.run(strings.Fields(ttl)...)
+	for line, code := range map[string]int{"status": exit.OK, "voters": exit.OK, "invite": exit.Denied, unlock: exit.Denied, ttl: exit.Denied} {
+		cmd := child.Self(append(strings.Fields(line), "--addr", f.socket)...)
 		cmd.Path, cmd.Dir, cmd.SysProcAttr = "/proc/self/exe", "/", &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 		child.Start(t, cmd).Exits(code)
 	}

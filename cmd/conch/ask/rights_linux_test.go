@@ -36,6 +36,11 @@ func TestLimitedCredentials(t *testing.T) {
 			t.Errorf("%s, with the right to see all locks %t: status %d", c.path, c.pem == see, got)
 		}
 	}
+	f.secret("invite", "--client", "shop", "--locks", "shop/*")
+	f.secret("invite", "--client", "web")
+	if list := f.run("invite", "--list"); !strings.Contains(list, "take, ask on shop/*\n") || !strings.Contains(list, "take, ask on all locks\n") {
+		t.Errorf("the list lacks the default rights: %s", list)
+	}
 	if list := f.run("invite", "--list"); !strings.Contains(list, "take, ask on bill-*, report\n") || !strings.Contains(list, "see on all locks\n") {
 		t.Errorf("the list is %s", list)
 	}
@@ -57,7 +62,6 @@ func TestInviteRefusesBadRights(t *testing.T) {
 	for line, want := range map[string]string{
 		"--client x --rights=":                     "at least one right",
 		"--client x --rights take --locks=":        "at least one lock",
-		"--client x --locks a":                     "--locks needs --rights",
 		"--client x --rights tale":                 `did you mean "take"`,
 		"--client x --rights voters --locks a":     "belong to all locks",
 		"--client x --rights take --locks a1 a2":   "in quotes",

@@ -134,8 +134,8 @@ func (c Credential) PEM() []byte {
 var (
 	ErrForeign = errors.New("is not of the cluster that issued this credential, or that cluster has replaced its CA; " +
 		"check the address, or get a new credential with " + makeOne)
-	ErrRevoked = errors.New("refuses this credential: it was revoked, unless it is so new that the peer has not heard of it, " +
-		"or it is limited and the peer needs an upgrade; get a new one with " + makeOne)
+	ErrRevoked = errors.New("refuses this credential: it was revoked, unless it is so new that the peer has not heard of it; " +
+		"get a new one with " + makeOne)
 )
 
 // TLS returns a configuration for certs.Settings. A handshake fails with ErrForeign if the server's

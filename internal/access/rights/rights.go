@@ -59,6 +59,14 @@ func New(may, locks []string) (*Rights, error) {
 	return r, nil
 }
 
+// OrDefault returns the words for what a new credential may do. For nil, these are take and ask.
+func OrDefault(may []string) []string {
+	if may == nil {
+		return []string{"take", "ask"}
+	}
+	return may
+}
+
 // Encode returns the rights as the query of a URL, as in "locks=bill-%2A&may=take". For nil it
 // returns "".
 func (r *Rights) Encode() string {

@@ -270,7 +270,7 @@ func TestPinnedPortChecksKindNameAndKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPinned(t).start("a")
 		p.invite("other")
-		listed := sure(credential.Parse(p.invite("billing")))(t)
+		listed := sure(credential.Parse(p.inviteUnlimited("billing")))(t)
 		ca, key := sure(certs.AuthorityOf(p.file.Authority()))(t), sure(x509.ParsePKCS8PrivateKey(listed.Key))(t).(*ecdsa.PrivateKey)
 		signed := func(key *ecdsa.PrivateKey, kind certs.Kind, name string) *client.Client {
 			c := listed
@@ -310,12 +310,12 @@ may = ["take", "ask", "end", "voters"]`} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p, ctx := newPinned(t).obeying(text), t.Context()
-				c := p.start("a", "b", "c").client(client.Config{Credential: p.invite("billing")})
+				c := p.start("a", "b", "c").client(client.Config{Credential: p.inviteUnlimited("billing")})
 				_, err := c.ChangeVoters(ctx, conch.Change{TTL: 6 * time.Second}, tester(), nil)
 				if text == "" && !errors.Is(err, client.ErrDenied) || text != "" && err != nil {
 					t.Errorf("a change of the TTL: %v", err)
 				}
-				p.wantDenied(sure(credential.Parse(p.invite("billing")))(t))
+				p.wantDenied(sure(credential.Parse(p.inviteUnlimited("billing")))(t))
 
 				// The right to change the voters is no way to remove a machine.
 				p.stops["c"]()

@@ -37,7 +37,10 @@ func TestRestoreAheadNeedsMoreThanTake(t *testing.T) {
 			rights []string
 			want   error
 		}{{[]string{"take"}, client.ErrDenied}, {[]string{"take", "voters"}, nil}, {nil, nil}} {
-			secret := sure(p.peers["a"].InviteClientWith(ctx, conch.ClientInvite{Name: "billing", Rights: c.rights}, tester()))(t)
+			secret := p.inviteUnlimited("billing")
+			if c.rights != nil {
+				secret = sure(p.peers["a"].InviteClientWith(ctx, conch.ClientInvite{Name: "billing", Rights: c.rights}, tester()))(t)
+			}
 			remote, token := p.client(client.Config{Credential: secret}), algo.Token(i+3)*1e15
 			sure(remote.Restore(ctx, emptyBackup(1, time.Now()), tester()))(t)
 			_, err := remote.RestoreAheadOfClock(ctx, emptyBackup(token, time.Now()), tester())
@@ -51,7 +54,7 @@ func TestRestoreAheadNeedsMoreThanTake(t *testing.T) {
 func TestRestoreLeavesRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, ctx := newPinned(t).start("a"), t.Context()
-		a, calls := p.peers["a"], p.paths(p.invite("billing"))["frames"]
+		a, calls := p.peers["a"], p.paths(p.inviteUnlimited("billing"))["frames"]
 		// A restore skips tokens for the age of the backup.
 		for token, at := range map[algo.Token]time.Time{algo.Token(algo.MaxTime): time.Now(), algo.MaxRestored: time.Now(), 1: time.Now().AddDate(-400, 0, 0)} {
 			if _, err := a.RestoreAheadOfClock(ctx, emptyBackup(token, at), tester()); !errors.Is(err, conch.ErrBadBackup) || !strings.Contains(err.Error(), "run out of tokens") {
