@@ -71,8 +71,9 @@ on_a dpkg --install first.deb
 on_a useradd --create-home app
 conch init --name b --ttl 10s --advertise 127.0.0.1:7401 --serve 127.0.0.1:7421 --dir /run/b >b.log 2>&1 &
 soon conch status
-conch join "$(conch invite)" --name c --advertise 127.0.0.1:7402 --serve 127.0.0.1:7422 --dir /run/c >c.log 2>&1 &
-on_a conch join "$(conch invite)" --advertise 127.0.0.1:7400
+conch invite | conch join --name c --advertise 127.0.0.1:7402 --serve 127.0.0.1:7422 --dir /run/c >c.log 2>&1 &
+conch invite >$shared/invitation
+on_a conch join --invitation-file invitation --advertise 127.0.0.1:7400
 soon prints 'survives 1 failure' on_a conch status
 
 step "a bad file fails the start, and a good one runs as its user"

@@ -14,7 +14,11 @@ for machine in web1 web2 small; do
 	ip netns add $machine
 	ip link add $machine up master lan type veth peer name eth0 netns $machine
 	printf '%s\n' 'link set lo up' 'link set eth0 up' "address add $address/24 dev eth0" | ip -n $machine -batch -
-	if [ $machine = web1 ]; then setup=(init); else setup=(join "$(on web1 conch invite)"); fi
+	setup=(init)
+	if [ $machine != web1 ]; then
+		(on web1 conch invite) >$machine.invitation
+		setup=(join --invitation-file $machine.invitation)
+	fi
 	on $machine conch "${setup[@]}" --name $machine --dir "$PWD/$machine" --advertise $address >$machine.log 2>&1 &
 	(on $machine conch lock ready --wait 1m -- true)
 done

@@ -219,7 +219,7 @@ func (r *routine) restartPeers() {
 func (r *routine) add(m, member *machine) {
 	const heading = "Add or remove a machine"
 	member.run(0, r.operations.command(heading, "invite")+" >invitation")
-	join := strings.NewReplacer("conch ", "", "INVITATION", `"$(cat invitation)"`).Replace(r.operations.command(heading, "join"))
+	join := strings.TrimPrefix(r.operations.command(heading, "join"), "conch ") + " <invitation"
 	r.peers[m] = m.peer(join)
 	m.await("conch status")
 }

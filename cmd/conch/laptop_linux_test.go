@@ -192,7 +192,7 @@ func TestLaptopPeersExcludeEachOther(t *testing.T) {
 	m.peer(strings.TrimPrefix(lines[0], "conch "))
 	for _, line := range lines[1:] {
 		m.invite("--addr unix:a/conch.sock")
-		m.peer(strings.NewReplacer("conch ", "", "INVITATION", "$(cat invitation)").Replace(line))
+		m.peer(strings.TrimPrefix(line, "conch ") + " <invitation")
 	}
 	m.start("exec conch lock x --addr unix:a/conch.sock -c 'echo inside; cat'").Await("inside")
 	m.await("conch lock x --addr unix:c/conch.sock --try -- true 2>&1 | grep 'held by'")

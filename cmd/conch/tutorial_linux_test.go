@@ -47,7 +47,7 @@ func (p tutorial) cronJobs(name string) (commands []string) {
 func (p tutorial) shows(name, printed string) {
 	p.t.Helper()
 	found := regexp.MustCompile("(?s)<!-- machine: " + name + " -->.*?```text\n(.*?)```").FindStringSubmatch(p.text)
-	for line := range strings.Lines(strings.NewReplacer("sudo ", "", "INVITATION", "").Replace(found[1])) {
+	for line := range strings.Lines(strings.NewReplacer("sudo ", "", "conch-invite-…", "conch-invite-").Replace(found[1])) {
 		if !strings.Contains(printed, strings.TrimSpace(line)) {
 			p.t.Errorf("the tutorial shows %q after the block %s, but the output is:\n%s", line, name, printed)
 		}
@@ -115,7 +115,7 @@ func TestTutorial(t *testing.T) {
 	first := web1.start("exec script -qefc 'exec " + page.block("init") + "' /dev/null")
 	first.Await(" listens on ")
 	page.shows("init", first.Printed())
-	join := strings.NewReplacer("conch ", "", "INVITATION", printedInvitation(t, first)).Replace(page.block("join"))
+	join := strings.TrimPrefix(page.block("join"), "conch ") + " <<END\n" + printedInvitation(t, first) + "\nEND"
 	page.shows("join", web2.peer(join).Printed())
 	start := time.Now()
 	third := web3.peer(join)

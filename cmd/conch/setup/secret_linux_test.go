@@ -75,7 +75,7 @@ func TestPromptLeavesNothing(t *testing.T) {
 			t.Parallel()
 			user, terminal := newTerminal(t)
 			person := &typist{keyboard: user, keys: c.keys}
-			exit.Run(t.Context(), program(), []string{"join", "-", "--wait=-1s"}, terminal, io.Discard, person)
+			exit.Run(t.Context(), program(), []string{"join", "--wait=-1s"}, terminal, io.Discard, person)
 			if !strings.Contains(person.seen.String(), c.want) {
 				t.Errorf("got %q, want %q", person.seen.String(), c.want)
 			}

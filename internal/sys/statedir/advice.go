@@ -19,12 +19,12 @@ func (d Dir) Advice() string {
 	if d.Local && d.State != Member {
 		return "this machine's local cluster has ended, or has lost its state. To start a new one, run " + d.Command("init --local")
 	}
-	join := "get an invitation with conch invite at a member, and run " + d.Command("join INVITATION")
+	join := "get an invitation with conch invite at a member, and run " + d.Command("join")
 	switch d.State {
 	case Founding:
 		return "conch init has not finished on this machine: if it was interrupted, run " + d.Command("init") + " again"
 	case Joining:
-		return "this machine has not finished joining its cluster: run " + d.Command("join INVITATION") + " again or, to give up, " + d.Command("leave")
+		return "this machine has not finished joining its cluster: run " + d.Command("join") + " again or, to give up, " + d.Command("leave")
 	case Member:
 		if d.Path != ServiceDir && d.Path != "" && !d.isDefault() { // The directory does not say who runs its peer.
 			return "this machine's peer is not running: if a program embeds it, start that program; otherwise start it with " + d.Command("peer")
@@ -65,7 +65,7 @@ func (d Dir) Advice() string {
 
 // adviseNew is Advice for a directory without any state.
 func (d Dir) adviseNew() string {
-	setUp := fmt.Sprintf("%s to start a cluster, or %s to join one", d.Command("init"), d.Command("join INVITATION"))
+	setUp := fmt.Sprintf("%s to start a cluster, or %s to join one", d.Command("init"), d.Command("join"))
 	strays := d.Strays()
 	if len(strays) == 0 {
 		return "this machine is not set up: run " + setUp
@@ -84,7 +84,7 @@ func (d Dir) adviseNew() string {
 	}
 	return fmt.Sprintf("this machine has no state under its host name, but %s. If that is this machine under an earlier name, run ln -s %s %s and repeat this command. "+
 		"Otherwise run %s to join a cluster, or conch init --dir %[3]s to start another one",
-		strings.Join(members, ", and "), old, words.ForShell(d.Path), d.Command("join INVITATION"))
+		strings.Join(members, ", and "), old, words.ForShell(d.Path), d.Command("join"))
 }
 
 // Advertise says how to restart the directory's peer with a new address.

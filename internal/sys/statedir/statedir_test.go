@@ -36,7 +36,7 @@ func TestStates(t *testing.T) {
 	}{
 		{nil, New, "conch init --dir"},
 		{map[string]string{UnfinishedFile: `{"command":"init"}`, KeysFile: joining}, Founding, "conch init --dir"},
-		{map[string]string{UnfinishedFile: `{"command":"join"}`, KeysFile: joining}, Joining, "conch join INVITATION --dir"},
+		{map[string]string{UnfinishedFile: `{"command":"join"}`, KeysFile: joining}, Joining, "conch join --dir"},
 		{map[string]string{KeysFile: joined, StateFile: ""}, Member, "conch peer --dir"},
 		{map[string]string{KeysFile: joined, StateFile: ""}, Member, "if a program embeds it"},
 		{map[string]string{waitingFile: `{"reason":"b is missing"}`}, New, "waiting to start: b is missing"},
@@ -44,7 +44,7 @@ func TestStates(t *testing.T) {
 		{map[string]string{KeysFile: joined}, Stateless, "conch join"},
 		{map[string]string{KeysFile: `{"local":true,` + joined[1:]}, Stateless, "conch init --local --dir"},
 		{map[string]string{KeysFile: joined[1:], StateFile: ""}, Damaged, "not valid JSON"},
-		{map[string]string{DamagedStateFile: ""}, Joining, "conch join INVITATION --dir"},
+		{map[string]string{DamagedStateFile: ""}, Joining, "conch join --dir"},
 		{map[string]string{StateFile: ""}, ByHand, "its own flags"},
 	} {
 		dir := t.TempDir()

@@ -73,12 +73,13 @@ exits 1 'find /var/lib/conch ! -user conch | grep .'
 exits 1 'conch init'
 said 'nothing was changed'
 # Bob's peers stand for the other machines.
+grep -o 'conch-invite-[[:graph:]]*' init.txt >invitation
 for name in web2 web3; do
-	ok "systemd-run --quiet --unit $name --uid bob -p Type=notify -p TimeoutStartSec=2min conch join $(grep -o 'conch-invite-[[:graph:]]*' init.txt) --name $name --dir /home/bob/$name"
+	ok "systemd-run --quiet --unit $name --uid bob -p Type=notify -p TimeoutStartSec=2min -p StandardInput=file:$PWD/invitation conch join --name $name --dir /home/bob/$name"
 done
 healthy() { soon "as dora conch status | grep '3 voters, encrypted, survives 1 failure'"; }
 healthy
-exits 1 'journalctl | grep conch-invite- | grep -v Start' # systemd logs the command lines of web2 and web3.
+exits 1 'journalctl | grep conch-invite-'
 exits 77 'as dora conch invite'
 not_local() {
 	exits 1 'HOME=/home/dora as dora timeout 20 conch init --local'
@@ -126,7 +127,7 @@ said 'web1 has left its cluster'
 ok "conch invite $web2 >invitation"
 exits 1 'conch join --name web2 <invitation'
 said 'conch remove'
-ok "$(sed "s/INVITATION/$(cat invitation)/" /manual/join) --admin 127.0.0.1:7430"
+ok "$(cat /manual/join) --admin 127.0.0.1:7430 <invitation"
 said 'web1 has joined the cluster'
 healthy
 ok 'grep ^admin /etc/conch/conch.toml; journalctl -u conch -o cat | grep 127.0.0.1:7430; conch jobs nightly-report --check'
