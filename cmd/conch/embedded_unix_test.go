@@ -11,7 +11,6 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/access/invite"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/system"
@@ -27,11 +26,10 @@ func TestCommandsReachAnEmbeddedPeer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	founding, err := invite.NewCluster(addrs[:1], time.Now())
-	if err != nil {
+	cfg := conch.Config{Name: "a", Dir: dir, Advertise: addrs[0], TTL: 3 * time.Second}
+	if _, err := conch.Init(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}
-	cfg := conch.Config{Name: "a", Dir: dir, Advertise: addrs[0], Invitation: founding.Encode(), TTL: 3 * time.Second}
 	peer, err := serve.Join(t.Context(), cfg, serve.Config{Serve: addrs[1]})
 	if err != nil {
 		t.Fatal(err)

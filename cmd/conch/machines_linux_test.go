@@ -122,7 +122,7 @@ func TestLifeOfAMember(t *testing.T) {
 	peer.Await("127.0.0.1:7430")
 	web1.says(0, "conch voters --json", `"want_voters": 5`, `"replace_after": 3600000000000`, `"no_vote": true`)
 	web2.says(0, "conch join <invitation", "already a member")
-	web3.run(0, "conch invite --new-cluster 10.0.0.3 >foreign")
+	web3.run(0, "conch invite --new-cluster 10.0.0.3 10.0.0.4 >foreign")
 	web2.says(exit.False, "conch join <foreign", "nothing was changed", "another")
 
 	// This is a clone of web2's disk, on a machine with another address.
@@ -181,12 +181,25 @@ func TestFoundingFileServesOnce(t *testing.T) {
 	t.Parallel()
 	m := newNetwork(t, 1).web(1)
 	const join = "conch join --invitation-file invitation --no-start"
-	m.invite("--new-cluster 10.0.0.1")
-	m.run(exit.OK, join)
-	m.says(exit.OK, "conch leave --yes", "has ended", "conch invite --new-cluster")
-	m.says(exit.False, join, "10.0.0.1:7400 was one", "conch invite --new-cluster")
+	const hosts = "--new-cluster 10.0.0.1 10.0.0.1:7402"
 
-	m.invite("--new-cluster 10.0.0.1")
+	// The second host only backs the first. It has the same name, so the cluster never admits it.
+	witness := func(dir string) *child.Process {
+		return m.start("exec " + join + " --name web1 --advertise 10.0.0.1:7402 --serve :7422 --dir " + dir)
+	}
+	m.invite(hosts)
+	first := witness("first")
+	m.run(exit.OK, join)
+	_ = first.Cmd.Process.Kill() // It may have given up already.
+	first.Wait()
+	m.says(exit.OK, "conch leave --yes", "has ended", "conch invite --new-cluster")
+
+	second := witness("second")
+	m.says(exit.False, join, "10.0.0.1:7400 was one", "conch invite --new-cluster")
+	second.Exits(exit.False)
+
+	m.invite(hosts)
+	witness("third")
 	m.run(exit.OK, join)
 }
 
@@ -204,7 +217,7 @@ func TestPeersOnOneMachine(t *testing.T) {
 	first.Await("a listens on 10.1.0.1:7400")
 	first.Await("export CONCH_ADDR=unix:" + m.home() + "/a/conch.sock")
 
-	join := "join " + printedInvitation(t, first)
+	join := "join " + printedInvitation(t, first) // An argument works, too.
 	m.says(exit.False, "conch "+join, "--dir")
 	b, c := m.start("exec conch "+join+" --name b --dir b"), m.start("exec conch "+join+" --name c --dir c")
 	b.Await(" listens on ")
@@ -218,7 +231,7 @@ func TestPeersOnOneMachine(t *testing.T) {
 // printedInvitation returns the invitation that conch init has printed to a terminal.
 func printedInvitation(t *testing.T, init *child.Process) string {
 	t.Helper()
-	_, rest, found := strings.Cut(init.Printed(), "    conch join ")
+	_, rest, found := strings.Cut(init.Printed(), "when it asks:")
 	if !found {
 		t.Fatalf("there is no invitation:\n%s", init.Printed())
 	}

@@ -20,21 +20,30 @@ pytestmark = pytest.mark.transports("frames", "http")
 
 
 class Invited(Cluster):
-    """Peers that have joined with a founding file, which names the first of them."""
+    """Peers of a cluster from conch init. The first of them must run when another one joins."""
 
     def __init__(self, binary, directory, names):
         super().__init__(binary, directory, names, ())
-        line = [binary, "invite", "--new-cluster", self.listen[names[0]]]
-        (self.dir / "founding").write_bytes(subprocess.check_output(line))
+        self.first = names[0]
 
     def spawn(self, *names):
         for name in names:
-            command = [self.binary, "peer", "--name", name, "--dir", self.dir / name, "--ttl", "3s"]
-            command += ["--socket", self.dir / f"{name}.sock", "--serve", self.tcp[name]]
-            command += ["--advertise", self.listen[name]]
-            command += ["--invitation-file", self.dir / "founding"]
+            flags = ["--name", name, "--dir", self.dir / name, "--advertise", self.listen[name]]
+            flags += ["--socket", self.dir / f"{name}.sock", "--serve", self.tcp[name]]
             null = subprocess.DEVNULL
+            if name != self.first:
+                flags += ["--invitation-file", self._invitation()]
+            elif name not in self.processes:
+                init = [self.binary, "init", "--no-start", "--ttl", "3s", *flags]
+                subprocess.run(init, stdin=null, stdout=null, check=True)
+            command = [self.binary, "peer", *flags]
             self.processes[name] = subprocess.Popen(command, stdin=null, stdout=null)
+
+    def _invitation(self):
+        path = self.dir / "invitation"
+        if not path.exists():
+            path.write_text(self.invite("--reusable", at=self.first))
+        return path
 
     def invite(self, *args, at="a"):
         result = self.run("invite", *args, at=at)

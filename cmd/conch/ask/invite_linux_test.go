@@ -36,15 +36,20 @@ type founder struct {
 
 func startFounder(t *testing.T) *founder {
 	dir := system.ShortDir(t)
-	addrs, err := loopback.Free(3)
+	addrs, err := loopback.Free(4)
 	if err != nil {
 		t.Fatal(err)
 	}
 	f := &founder{t: t, dir: dir, socket: "unix:" + dir + "/conch.sock", serve: addrs[1], admin: addrs[2]}
-	_, founding, _ := runConch(t, "invite", "--new-cluster", addrs[0])
+	_, founding, _ := runConch(t, "invite", "--new-cluster", addrs[0], addrs[3])
 	f.secrets = append(f.secrets, strings.TrimSpace(founding))
+	file := f.write("founding", founding)
+
+	// The second host only backs the founder. It has the founder's name, so the cluster never admits it.
+	witness := child.Start(t, child.Self("peer", "--name", "a", "--advertise", addrs[3], "--dir", dir+"/witness", "--socket", "none", "--invitation-file", file))
+	defer func() { _ = witness.Cmd.Process.Kill() }() // It may have given up already.
 	f.Process = child.Start(t, child.Self("peer", "--name", "a", "--advertise", addrs[0], "--dir", dir+"/state", "--socket", dir+"/conch.sock", "--socket-mode", "0666",
-		"--invitation-file", f.write("founding", founding), "--serve", f.serve, "--admin", f.admin, "--ttl", "2s", "--log-level", "info"))
+		"--invitation-file", file, "--serve", f.serve, "--admin", f.admin, "--ttl", "2s", "--log-level", "info"))
 	f.Await("serves metrics")
 	conchtest.Wait(t, "the peer to be ready", func() bool { return f.get("http", "/readyz", "") == http.StatusOK })
 	return f
@@ -201,6 +206,8 @@ func TestInviteRefusesBadUsage(t *testing.T) {
 		"invite --pem":                       "goes with --client",
 		"invite --list --reusable":           "contradict",
 		"invite --new-cluster":               "name the hosts",
+		"invite --new-cluster a":             "Name three hosts",
+		"invite --new-cluster a,":            "conch init --no-start",
 		"invite --new-cluster a a":           "twice",
 		"invite --addr 127.0.0.1:1":          "only at the socket",
 		"invite --revoke " + secret:          "not the secret itself",
@@ -213,11 +220,11 @@ func TestInviteRefusesBadUsage(t *testing.T) {
 	}
 }
 
-func TestInviteWarnsOfAFileWithOneHost(t *testing.T) {
+func TestInviteAcceptsTwoHosts(t *testing.T) {
 	t.Parallel()
-	for hosts, warns := range map[string]bool{"a": true, "a,": true, "a,b": false, "a b c": false} {
+	for _, hosts := range []string{"a,b", "a b c"} {
 		code, file, stderr := runConch(t, strings.Fields("invite --new-cluster "+hosts)...)
-		if _, err := invite.Parse(file); code != exit.OK || err != nil || strings.Contains(stderr, "reaches itself at a:7400") != warns {
+		if _, err := invite.Parse(file); code != exit.OK || err != nil || stderr != "" {
 			t.Errorf("with the hosts %s: exit %d, %v: %s", hosts, code, err, stderr)
 		}
 	}
@@ -225,7 +232,7 @@ func TestInviteWarnsOfAFileWithOneHost(t *testing.T) {
 
 func TestInviteSecretsInTheWrongPlace(t *testing.T) {
 	t.Parallel()
-	_, invitation, _ := runConch(t, "invite", "--new-cluster", "a")
+	_, invitation, _ := runConch(t, "invite", "--new-cluster", "a", "b")
 	for _, secret := range []string{strings.TrimSpace(invitation), credential.Credential{Key: make([]byte, 999)}.Encode()} {
 		for _, line := range []string{"%s", "status %s", "status --addr %s", "status --credential-file %s", "lock x --json --wait %s -- true", "leave --by %s --by a b"} {
 			code, _, stderr := runConch(t, strings.Fields(fmt.Sprintf(line, secret))...)
@@ -239,7 +246,7 @@ func TestInviteSecretsInTheWrongPlace(t *testing.T) {
 func TestInviteClosesItsFileToOthers(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "founding")
-	child.Start(t, exec.Command("sh", "-c", `umask 022; "$0" invite --new-cluster a >"$1"`, os.Args[0], path)).Exits(exit.OK)
+	child.Start(t, exec.Command("sh", "-c", `umask 022; "$0" invite --new-cluster a b >"$1"`, os.Args[0], path)).Exits(exit.OK)
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o640 || info.Size() == 0 {
 		t.Errorf("%v, %v", info, err)
 	}

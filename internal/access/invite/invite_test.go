@@ -60,7 +60,7 @@ func TestOnlyEncodeShowsSecrets(t *testing.T) {
 }
 
 func TestBadHosts(t *testing.T) {
-	for want, hosts := range map[string][]string{"1 to 9": nil, "twice": {"a", "a:7400"}, "port": {"a:0"}, "not allowed": {"a b"}} {
+	for want, hosts := range map[string][]string{"2 to 9": nil, "twice": {"a", "a:7400"}, "port": {"a:0"}, "not allowed": {"a b"}} {
 		if _, err := invite.NewCluster(hosts, time.Now()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", hosts, err, want)
 		}
