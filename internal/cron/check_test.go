@@ -13,10 +13,12 @@ import (
 
 func TestCheckReportsProblems(t *testing.T) {
 	for reason, edit := range map[string][]string{
-		"the file cannot be used":     {"a", "0 25 * * * wrong"},
-		"app@b cannot use its file":   {"b", "0 25 * * * wrong"},
-		"shop/x: no such directory":   {"a b", atOne + "bill", "# conch: x", atOne + "unstartable"},
-		"shop/y: the work has failed": {"a b", atOne + "bill", "# conch: y --overlap", atOne + "dispatch 1s fail"},
+		"the file cannot be used":                           {"a", "0 25 * * * wrong"},
+		"app@b cannot use its file":                         {"b", "0 25 * * * wrong"},
+		"shop/x: no such directory":                         {"a b", atOne + "bill", "# conch: x", atOne + "unstartable"},
+		"shop/y: the work has failed":                       {"a b", atOne + "bill", "# conch: y --overlap", atOne + "dispatch 1s fail"},
+		"comment in line 2 has no effect":                   {"a b", atOne + "bill", "# conch: z", "", atOne + "purge"},
+		"line 3, with conch alerts, keeps failing at app@a": {"a b", atOne + "bill", "# conch: --everywhere", atOne + "/missing/conch alerts"},
 	} {
 		t.Run(reason, func(t *testing.T) {
 			onSite(t, func(s *site) {
@@ -32,6 +34,21 @@ func TestCheckReportsProblems(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOnlyRepeatedFailuresOfAlertsFailTheCheck(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", "# conch: --everywhere", "* * * * * chore 1s fail", "# conch: --everywhere", "* * * * * ping 1s fail; conch alerts")
+		s.start("a")
+		s.until(3, 10)
+		s.expectState("shop/crontab-check", view.JobOK, "")
+		s.until(4, 10)
+		s.expectState("shop/crontab-check", view.JobFailed, "line 4, with conch alerts")
+
+		s.write("a", "# conch: --everywhere", "* * * * * chore 1s fail")
+		s.until(5, 10)
+		s.expectState("shop/crontab-check", view.JobOK, "")
+	})
 }
 
 func TestCheckRecordsAllProblems(t *testing.T) {
