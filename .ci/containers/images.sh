@@ -1,6 +1,6 @@
-# images.sh ARCHIVE RELEASES builds the images of packaging/docker/Dockerfile with podman, and saves them.
-# Those of the checkout get the tag "local". RELEASES has source trees, whose names become the tags of
-# their images. Each tree gets its program in bin, and its manifests and its manual get its tag.
+# images.sh ARCHIVE PREVIOUS builds the images of packaging/docker/Dockerfile with podman, and saves them.
+# Those of the checkout get the tag "local". PREVIOUS is the source tree of the previous release, whose images
+# get the tag "previous". That tree gets its program in bin, and its manifests and its manual get its tag.
 # Nothing is pulled: busybox stands in for Alpine and, with this machine's Go, for the image golang.
 source "$root/.ci/containers/lib.sh"
 use_podman
@@ -29,12 +29,7 @@ cp "$(command -v catatonit)" base/bin
 base docker.io/library/pause:local --change='ENTRYPOINT ["/bin/catatonit", "-P"]'
 
 build "$root" local
-images=(docker.io/library/{pause,conch,conch-job}:local)
-for release in "$2"/*; do
-	tag=${release##*/}
-	build "$release" "$tag"
-	images+=(docker.io/library/conch{,-job}:"$tag")
-	install -D "$(podman image mount "docker.io/library/conch:$tag")/conch" "$release/bin/conch"
-	sed -i -E "s/\b(conch(-job)?):local/\1:$tag/g" "$release"/{packaging/*/*.yaml,docs/*.md}
-done
-podman save --quiet --multi-image-archive --output "$1" "${images[@]}"
+build "$2" previous
+install -D "$(podman image mount docker.io/library/conch:previous)/conch" "$2/bin/conch"
+sed -i -E 's/\b(conch(-job)?):local/\1:previous/g' "$2"/{packaging/*/*.yaml,docs/*.md}
+podman save --quiet --multi-image-archive --output "$1" docker.io/library/{pause:local,conch{,-job}:{local,previous}}
