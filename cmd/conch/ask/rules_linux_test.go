@@ -1,11 +1,8 @@
 package ask
 
 import (
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
@@ -16,12 +13,11 @@ import (
 	"github.com/conchlock/conch/internal/testkit/system"
 )
 
-// machine is a member whose release changes.
+// machine is a member that runs as a process.
 type machine struct {
-	t             *testing.T
-	args          []string
-	socket, serve string
-	peer          *child.Process
+	t      *testing.T
+	args   []string
+	socket string
 }
 
 // newMachines returns three machines with the same founding file.
@@ -34,20 +30,11 @@ func newMachines(t *testing.T) (machines []*machine) {
 	_, founding, _ := runConch(t, "invite", "--new-cluster", addrs[0], addrs[1], addrs[2])
 	file := (&founder{t: t, dir: dir}).write("founding", founding)
 	for i, name := range []string{"a", "b", "c"} {
-		m := &machine{t: t, socket: "unix:" + filepath.Join(dir, name, "conch.sock"), serve: addrs[3+i]}
-		m.args = []string{"peer", "--name", name, "--advertise", addrs[i], "--serve", m.serve, "--dir", filepath.Join(dir, name), "--invitation-file", file, "--ttl", "3s"}
+		m := &machine{t: t, socket: "unix:" + filepath.Join(dir, name, "conch.sock")}
+		m.args = []string{"peer", "--name", name, "--advertise", addrs[i], "--serve", addrs[3+i], "--dir", filepath.Join(dir, name), "--invitation-file", file, "--ttl", "3s"}
 		machines = append(machines, m)
 	}
 	return machines
-}
-
-// start replaces the machine's peer with that of a binary.
-func (m *machine) start(binary string) {
-	if m.peer != nil {
-		_ = m.peer.Cmd.Process.Signal(syscall.SIGTERM)
-		m.peer.Wait()
-	}
-	m.peer = child.Start(m.t, exec.Command(binary, m.args...))
 }
 
 // await waits until a command at the machine's socket succeeds, and prints some words. It returns the output.
@@ -70,7 +57,7 @@ func TestStatusComparesTheRules(t *testing.T) {
 		machines[i].args = append(machines[i].args, "--rules", files.write(name, rule+"'take'"))
 	}
 	for _, m := range machines {
-		m.start(os.Args[0])
+		child.Start(t, child.Self(m.args...))
 	}
 	if out := machines[0].await("status", "rules on a and b, but none on c"); strings.Contains(out, "different sets") {
 		t.Errorf("equal rules are said to differ: %s", out)
