@@ -23,10 +23,13 @@ func customerLock(locks conch.Locks, email, requestID string) (*conch.Mutex, con
 
 // payOnce pays an invoice unless that is done. The work has a context of its own, because Do records
 // no success after its context has ended, and a request's context ends when the caller hangs up.
+//
+// A declined card must not block its invoice, so the attempts have the highest limit. An error can follow the
+// charge, so pay must give the provider an idempotency key.
 func payOnce(r *http.Request, mutex *conch.Mutex, label conch.Option, invoice string, pay func(context.Context, conch.Token) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), time.Minute)
 	defer cancel()
-	err := mutex.Do(ctx, pay, label, conch.Once(invoice), conch.WithWait(time.Second))
+	err := mutex.Do(ctx, pay, label, conch.Once(invoice), conch.WithAttempts(conch.MaxAttempts), conch.WithWait(time.Second))
 	if errors.Is(err, conch.ErrDone) {
 		return nil
 	}

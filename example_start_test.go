@@ -10,7 +10,8 @@ import (
 	"github.com/conchlock/conch/client"
 )
 
-// Cron starts this program on every machine at 03:00, and one of them makes the report.
+// Cron starts this program on every machine at 03:00, and one of them makes the report. If that fails,
+// the others get ErrNoAttempts. The lease lets the run survive an outage.
 func Example() {
 	ctx := context.Background()
 	locks, err := client.Dial(ctx, client.Config{})
@@ -22,9 +23,9 @@ func Example() {
 	err = locks.Mutex("report").Do(ctx, func(ctx context.Context, token conch.Token) error {
 		log.Printf("making the report, with token %d", token)
 		return ctx.Err()
-	}, conch.Schedule("0 3 * * *", "Europe/Berlin"))
+	}, conch.Schedule("0 3 * * *", "Europe/Berlin"), conch.WithLease(5*time.Minute))
 	if err != nil && !errors.Is(err, conch.ErrDone) {
-		log.Print(err)
+		log.Print(err) // The job's record lacks the text of the error.
 	}
 }
 

@@ -201,6 +201,31 @@ func TestRecipeRequest(t *testing.T) {
 	}
 }
 
+func TestRecipePaymentAfterDeclinedCard(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		mutex, label := customerLock(conchtest.New(t, 1).Client("a"), "customer@example.org", "f3a1")
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", http.NoBody)
+		declined, charges := errors.New("the card is declined"), 0
+		pay := func(context.Context, conch.Token) error {
+			charges++
+			if charges == 1 {
+				return declined
+			}
+			return nil
+		}
+
+		for i, want := range []error{declined, nil, nil} {
+			if err := payOnce(request, mutex, label, "1017", pay); !errors.Is(err, want) {
+				t.Errorf("request %d: got %v, want %v", i+1, err, want)
+			}
+		}
+		if charges != 2 {
+			t.Errorf("the card was charged %d times, want 2", charges)
+		}
+	})
+}
+
 func TestRecipeAwaitVoters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -105,7 +105,7 @@ func TestDoOnce(t *testing.T) {
 		m := tracing.New(a.Mutex("x"), tracing.Options{})
 		failed := errors.New("failed")
 		for i, run := range []struct{ result, want error }{{failed, failed}, {nil, nil}, {nil, conch.ErrDone}} {
-			err := m.Do(t.Context(), func(context.Context, conch.Token) error { return run.result }, conch.Once("key"))
+			err := m.Do(t.Context(), func(context.Context, conch.Token) error { return run.result }, conch.Once("key"), conch.WithAttempts(2))
 			if !errors.Is(err, run.want) {
 				t.Errorf("run %d: got %v, want %v", i+1, err, run.want)
 			}

@@ -177,6 +177,9 @@ func TestManifestOfCronJob(t *testing.T) {
 			t.Errorf("%s is %q, want %q", flag, got, want)
 		}
 	}
+	if limit := spec.JobTemplate.Spec.BackoffLimit; limit == nil || *limit != 0 {
+		t.Error("Kubernetes retries a failed run, although the job has no second attempt")
+	}
 	checkPod(t, spec.JobTemplate.Spec.Template)
 }
 

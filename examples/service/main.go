@@ -66,14 +66,13 @@ func (s *service) collect(ctx context.Context, every time.Duration) {
 		if err != nil {
 			return // ctx has ended, or the peer
 		}
-		for held := true; held; {
+		// Check the hold after each pause: a process that was frozen finds its timer due, too.
+		for hold.Context().Err() == nil && ctx.Err() == nil {
 			s.collected.Add(1)
 			select {
 			case <-time.After(every):
 			case <-hold.Context().Done(): // the lock is lost: another instance may go on
-				held = false
 			case <-ctx.Done():
-				held = false
 			}
 		}
 		hold.Unlock()

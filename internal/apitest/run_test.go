@@ -22,7 +22,7 @@ func TestToldToStop(t *testing.T) {
 	stopped := func(then func(*conch.Hold) error) error {
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
-		return k.mutex().DoHold(ctx, func(_ context.Context, h *conch.Hold) error { stop(); return then(h) }, conch.Once("k"))
+		return k.mutex().DoHold(ctx, func(_ context.Context, h *conch.Hold) error { stop(); return then(h) }, conch.Once("k"), conch.WithAttempts(2))
 	}
 	if err := stopped(func(*conch.Hold) error { return nil }); !errors.Is(err, context.Canceled) {
 		t.Errorf("a run that returns nil when it is told to stop: %v", err)
@@ -49,7 +49,7 @@ func TestRecordCannotBeKept(t *testing.T) {
 		k := newKeeper()
 		for _, result := range []error{fmt.Errorf("%999s: %w", "", exitError(3)), nil} {
 			k.full = false
-			err := k.mutex().Do(t.Context(), func(context.Context, conch.Token) error { k.full = true; return result }, conch.Once("k"))
+			err := k.mutex().Do(t.Context(), func(context.Context, conch.Token) error { k.full = true; return result }, conch.Once("k"), conch.WithAttempts(2))
 			if j := k.memo.Job("x", 0, time.Now()); !errors.Is(err, result) || j.Failure.ExitCode != 3 || j.Failing != (result != nil) {
 				t.Errorf("the store fills during the run: %v, %+v", err, j)
 			}
@@ -68,19 +68,19 @@ func TestRecordCannotBeKept(t *testing.T) {
 		}
 		k.full, k.stalls = false, false
 		err := m.Do(t.Context(), func(context.Context, conch.Token) error { k.stalls = true; return nil })
-		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "may run again") {
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "may count as failed") {
 			t.Errorf("the disks stall during the run: %v", err)
 		}
 	})
 }
 
-// A run whose peer has crashed is repeated with a warning, at a peer and through a client.
+// A run whose peer has crashed is repeated with a warning if an attempt is left, at a peer and through a client.
 func TestRunWithoutResult(t *testing.T) {
 	t.Parallel()
 	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
 		c := kind.Cluster(t, 3)
 		var warnings []string
-		options := []conch.Option{conch.Each(conch.Week, "Europe/Berlin", 0), conch.WithWarnings(func(w string) { warnings = append(warnings, w) })}
+		options := []conch.Option{conch.Each(conch.Week, "Europe/Berlin", 0), conch.WithAttempts(2), conch.WithWarnings(func(w string) { warnings = append(warnings, w) })}
 		first, err := kind.Mutex(t, c.Peer("a"), "x").Lock(t.Context(), options[0])
 		if err != nil || first.Key() != "1999-12-27T00:00/week/Europe/Berlin" || first.Unfinished() {
 			t.Fatal(first, err)

@@ -1,7 +1,7 @@
 # A nightly job. The secret conch-jobs has its credential, from:
 #   conch invite --client jobs --locks 'nightly-*' --rights take
 # Kubernetes may start a scheduled job twice. With --schedule, the second one waits for the first, and
-# does nothing if that has succeeded.
+# does not run the command.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -11,6 +11,9 @@ spec:
   timeZone: Etc/UTC # the same as --zone below
   jobTemplate:
     spec:
+      # A run that has failed or was evicted is not repeated. If the job is safe to repeat, set this to 2,
+      # and add "--attempts", "3" to the command.
+      backoffLimit: 0
       template:
         spec:
           restartPolicy: Never

@@ -92,7 +92,7 @@ func TestNotRecorded(t *testing.T) {
 	if err := os.WriteFile(about+".go", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code := r.Wait(); code != 0 || !strings.Contains(r.Err.String(), `"0" is not recorded as done and may run again`) {
+	if code := r.Wait(); code != 0 || !strings.Contains(r.Err.String(), `"0" is not recorded as done and may count as failed`) {
 		t.Errorf("without a majority: exit %d, %s", code, r.Err.String())
 	}
 	for _, p := range c.Peers[1:] {

@@ -94,7 +94,7 @@ func TestForcedRunIsRecordedAsSuch(t *testing.T) {
 				t.Errorf("the failure is %+v", f)
 			}
 		}
-		if !c.lock(c.at("c"), conch.Once("k")).Unfinished() {
+		if !c.lock(c.at("c"), conch.Once("k"), conch.WithAttempts(3)).Unfinished() {
 			t.Error("the next run does not learn that the work was cut short")
 		}
 	})

@@ -88,7 +88,7 @@ func (c cluster) startJob(m *conch.Mutex, kind conch.Option) {
 			close(begun)
 			<-ctx.Done()
 			return ctx.Err()
-		}, conch.Once("k"), kind)
+		}, conch.Once("k"), conch.WithAttempts(3), kind)
 	}()
 	<-begun
 }

@@ -44,7 +44,7 @@ func TestJobShowsItsReservation(t *testing.T) {
 		c.Heal("d")
 		pass(3 * ttl)
 		c.want(c.at("a").Reservation("build").Acquire(c.soon(), time.Hour), nil)
-		go func() { _ = c.at("d").Do(c.t.Context(), work, conch.Once("k"), conch.WithOwner("build")) }()
+		go func() { _ = c.at("d").Do(c.t.Context(), work, conch.Once("next"), conch.WithOwner("build")) }()
 		if pass(ttl); job().Running == nil {
 			t.Error("the step does not run")
 		}

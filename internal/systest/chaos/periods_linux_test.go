@@ -94,7 +94,7 @@ func doPeriod(ctx context.Context, peer *conch.Peer, key string, note func(jobEv
 			note(jobEvent{What: "worked", Key: key, Token: token})
 		}
 		return nil
-	}, conch.Once(key), conch.WithWarnings(func(text string) {
+	}, conch.Once(key), conch.WithAttempts(conch.MaxAttempts), conch.WithWarnings(func(text string) {
 		e.Warned = true
 		note(jobEvent{What: "warned", Key: key, Text: text})
 	}))

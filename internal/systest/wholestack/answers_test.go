@@ -22,7 +22,7 @@ func (o *operator) jobAt(peer, lock string) error {
 		return o.cluster.Peer(peer).Mutex(lock).Do(ctx, func(ctx context.Context, _ conch.Token) error {
 			pause(ctx, lease/4)
 			return context.Cause(ctx)
-		}, conch.Once("probe"), conch.WithLease(lease), noWarnings())
+		}, conch.Once("probe"), untilDone(), conch.WithLease(lease), noWarnings())
 	})
 }
 

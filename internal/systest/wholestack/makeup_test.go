@@ -192,7 +192,7 @@ func (m *makeupRun) start(p *jobPeriod, name string, takes time.Duration, fails 
 	defer cancel()
 	m.count("start")
 	began, before := time.Now(), m.holds.highest("report")
-	inner, err := c.Mutex("report").Lock(waiting, conch.Every(makeupPeriod, 0), conch.WithLease(makeupLease), noWarnings())
+	inner, err := c.Mutex("report").Lock(waiting, conch.Every(makeupPeriod, 0), conch.WithLease(makeupLease), untilDone(), noWarnings())
 	if err == nil {
 		h := &hold{Hold: inner, who: name}
 		m.holds.enter(h, before)

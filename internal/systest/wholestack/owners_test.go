@@ -129,7 +129,7 @@ func (s *reservedRun) runLeasedJob(p *program, ctx context.Context) {
 		p.records.readInHold(p.name, r, "", began)
 		pause(ctx, keyLasts-upTo(p.rng, keyLasts))
 		p.records.write(p.name, r, done, inHold, func() error { return h.Complete(ctx) })
-	}, conch.Once(r.key))
+	}, conch.Once(r.key), untilDone())
 	if errors.Is(err, conch.ErrDone) {
 		p.count("skipped job")
 		p.records.readInHold(p.name, r, done, began)

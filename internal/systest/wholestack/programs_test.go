@@ -264,7 +264,7 @@ func (p *program) runOnce(ctx context.Context, r register, options ...conch.Opti
 	ctx, cancel := p.timeout(ctx)
 	defer cancel()
 	began := p.records.now()
-	h, err := p.acquire(ctx, r.lock, false, false, append(options, noWarnings())...)
+	h, err := p.acquire(ctx, r.lock, false, false, append(options, untilDone(), noWarnings())...)
 	if errors.Is(err, conch.ErrDone) {
 		p.count("skipped job")
 		p.records.readInHold(p.name, r, done, began)
@@ -289,6 +289,9 @@ func (p *program) conclude(ctx context.Context, h *hold, r register, succeeds bo
 		_ = h.Fail(ctx, errTest) // The run stays open whether or not the failure is recorded.
 	}
 }
+
+// untilDone lets a job run again after each failure.
+func untilDone() conch.Option { return conch.WithAttempts(conch.MaxAttempts) }
 
 func noWarnings() conch.Option { return conch.WithWarnings(func(string) {}) }
 

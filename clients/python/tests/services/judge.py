@@ -16,6 +16,7 @@ class Entry(NamedTuple):
     What the test says about a replica:
 
         stops    it has been sent SIGTERM
+        freezes  it stands still from now on, so periods may have no run until its lease has ended
         dies     it may be killed from now on, in the middle of its work
         exits    its last process has ended
 
@@ -113,6 +114,9 @@ class Judge:
 
     def _stops(self, entry):
         self._stopped.add(entry.who)
+
+    def _freezes(self, entry):
+        self._last_run = self._idle_since = None
 
     def _dies(self, entry):
         self._killed.add(entry.who)

@@ -7,6 +7,11 @@ import time
 from services.files import PERIOD
 
 _REACTION = 1.5  # A job goes on for so many seconds after an event, unless something cuts it off.
+_FREEZES = 4
+
+
+def _replica_of(stage, entry):
+    return next(replica for replica in stage.running() if replica.name == entry.who)
 
 
 @contextlib.contextmanager
@@ -15,7 +20,7 @@ def _during_a_job(stage):
     stage.start_pair()
     with stage.switch("slow"):
         run = stage.await_entry("steps", stage.now())  # The job may have begun a moment ago.
-        yield next(replica for replica in stage.running() if replica.name == run.who)
+        yield _replica_of(stage, run)
         stage.watch(_REACTION)
     stage.until(lambda: run.work not in stage.judge.working, "the job has ended")
 
@@ -42,6 +47,18 @@ def two_forced_unlocks(stage):
         with _during_a_job(stage):
             result = stage.cluster.run("unlock", "--force", stage.lock, "--reason", "test")
             assert result.returncode == 0, result.stderr
+
+
+def a_frozen_leader(stage):
+    """Freeze the leader until its successor has run the job. It wakes with its timer due.
+
+    The timer then races with the news of the loss, so this happens several times.
+    """
+    stage.start_pair()
+    for _ in range(_FREEZES):
+        run = stage.await_entry("ends", stage.now())
+        with stage.frozen(_replica_of(stage, run)):
+            stage.await_entry("ends", stage.now())
 
 
 def recycling(stage):

@@ -30,6 +30,10 @@ def _children(parent):
     return set(map(int, found.stdout.split()))
 
 
+def _descendants(parent):
+    return [pid for child in _children(parent) for pid in (child, *_descendants(child))]
+
+
 class Container:
     def __init__(self, name, process, port):
         self.name, self.process, self.port = name, process, port
@@ -143,6 +147,19 @@ class Stage:
     def terminate(self, container):
         self.record(container.name, "stops")
         container.signal(signal.SIGTERM)
+
+    @contextlib.contextmanager
+    def frozen(self, container):
+        """Stop all processes of a container, as a pause of its machine does."""
+        processes = _descendants(container.process.pid)
+        self.record(container.name, "freezes")
+        for pid in processes:
+            os.kill(pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            for pid in processes:
+                os.kill(pid, signal.SIGCONT)
 
     def await_exit(self, container):
         """Return the exit code."""

@@ -20,6 +20,7 @@ class Service(NamedTuple):
     events: list
     period: int = 0
     workers: int = 1
+    ttl: str = "30s"  # A lock that is left behind for so long cannot pass for a released one.
 
 
 GUNICORN = "python -m gunicorn --bind=fd://{fd} --workers=1"
@@ -86,6 +87,11 @@ LEADERS = {
         "reminders", f"{UVICORN} --workers=2 --limit-max-requests=5 --factory shop.api:plain", 2
     ),
 }
+# A frozen leader is replaced only when its lease has ended, so these have a short TTL.
+FROZEN = {
+    server: service._replace(events=[leader.a_frozen_leader], ttl="3s")
+    for server, service in LEADERS.items()
+}
 REQUESTS = {
     "fastapi": under_uvicorn("plain"),
     "fastapi-async": under_uvicorn("asynchronous"),
@@ -110,6 +116,7 @@ WITHDRAWN = {
         leader.two_forced_unlocks,
         "two runs",
     ),
+    "no-check": (withdrawn.UNCHECKED_SLEEP, FROZEN["uvicorn"], leader.a_frozen_leader, "two runs"),
     "dependency-cancelled": (
         withdrawn.DEPENDENCY,
         REQUESTS["fastapi"],
@@ -144,8 +151,7 @@ def play(binary, tmp_path):
         directory = tmp_path / "shop"
         files.write(directory, replacements or {})
 
-        # The TTL is so long that a lock which is left behind cannot pass for a released one.
-        with running(binary, "a", "--ttl", "30s", make=Local) as cluster:
+        with running(binary, "a", "--ttl", service.ttl, make=Local) as cluster:
             stage = Stage(cluster, directory, service)
             with contextlib.closing(stage):
                 for event in events:
@@ -159,6 +165,11 @@ def play(binary, tmp_path):
 @pytest.mark.parametrize("server", LEADERS)
 def test_leader(play, server):
     play(LEADERS[server], LEADERS[server].events)
+
+
+@pytest.mark.parametrize("server", FROZEN)
+def test_frozen_leader(play, server):
+    play(FROZEN[server], FROZEN[server].events)
 
 
 @pytest.mark.parametrize("server", REQUESTS)

@@ -1,4 +1,4 @@
-"""Recipes that the manual of 0.13 had, by the names of their successors. They must fail."""
+"""Recipes that earlier manuals had, by the names of their successors. They must fail."""
 
 SCHEDULER = {
     "python scheduler": """\
@@ -47,6 +47,34 @@ async def remind(hold: conch.AsyncHold) -> None:  # is cancelled at a stop or a 
     while True:
         await send_reminders()
         await asyncio.sleep(60)
+
+@contextlib.asynccontextmanager
+async def lifespan(app):
+    async with client.lead_in_background("reminders", remind):
+        yield  # the server runs here, and the candidate stops afterwards
+
+app = FastAPI(lifespan=lifespan)
+"""
+}
+
+UNCHECKED_SLEEP = {
+    "fastapi leader": """\
+# main.py
+import asyncio
+import contextlib
+import time
+
+import conch
+from fastapi import FastAPI
+
+from shop.jobs import send_reminders
+
+client = conch.AsyncConch(lazy=True)
+
+async def remind(hold: conch.AsyncHold) -> None:  # is cancelled at a stop or a loss
+    while hold.left():
+        await asyncio.sleep(60.1 - time.time() % 60)  # until just after the next full minute
+        await send_reminders()
 
 @contextlib.asynccontextmanager
 async def lifespan(app):
