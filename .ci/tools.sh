@@ -136,6 +136,8 @@ need_test_tools() {
 	need node nodejs
 	need python3
 	if [ "$(uname)" = Linux ]; then
+		need busybox busybox-static
+		need dash
 		need ip iproute2
 		need haproxy
 		need nft nftables
