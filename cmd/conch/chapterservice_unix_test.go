@@ -188,7 +188,7 @@ func TestChaptersJobs(t *testing.T) {
 	shell := shellAtB(t)
 	shell("cd ../..")
 	keepConsoles(t, "../../docs/jobs.md", 2, shell)
-	keepConsoles(t, "../../docs/reference/schedules.md", 1, shell)
+	keepConsoles(t, "../../docs/reference/schedules.md", 2, shell)
 	keepConsoles(t, "../../docs/leaders.md", 1, shell)
 }
 

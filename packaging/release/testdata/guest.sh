@@ -94,8 +94,9 @@ USER=dora manual runner
 soon 'conch jobs dora/report | grep ^dora/report'
 as_dora jobs
 as_dora job 1
-as_dora runs
 said 'cannot touch'
+as_dora runs
+said 'exit code 1'
 ok 'HOME=/home/dora as dora conch alerts --for 0s -c cat'
 said 'NEW: dora/report failed on web1'
 as_dora repair
