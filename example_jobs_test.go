@@ -11,8 +11,8 @@ import (
 
 // However many machines try it, the invoices of a month are sent once.
 func ExampleOnce() {
-	peer := join()
-	defer peer.Close()
+	peer, leave := joinLocal()
+	defer leave()
 
 	for _, month := range []string{"2026-11", "2026-11", "2026-12"} {
 		err := peer.Mutex("invoices").Do(context.Background(), func(context.Context, conch.Token) error {

@@ -49,7 +49,8 @@ func Example_migration() {
 	// start 2 can use the database
 }
 
-// joinLocal starts a throwaway cluster, as conch init --local does. A long lease needs a cluster from Init.
+// joinLocal starts a throwaway cluster, as conch init --local does. Notes and jobs need its
+// directory, and a long lease needs a cluster from Init.
 func joinLocal() (peer *conch.Peer, leave func()) {
 	dir, err := os.MkdirTemp("", "conch")
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 
 // A job that is interrupted goes on where the last holder has stopped.
 func ExampleHold_SetNote() {
-	peer := join()
-	defer peer.Close()
+	peer, leave := joinLocal()
+	defer leave()
 	ctx := context.Background()
 	for range 2 {
 		hold, err := peer.Mutex("import").Lock(ctx)

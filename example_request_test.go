@@ -27,8 +27,8 @@ func chargeHandler(locks conch.Locks, charge func(context.Context, conch.Token) 
 
 // A request waits a second for its lock, and gets status 503 if the lock cannot be had.
 func Example_request() {
-	locks := join() // or a client, from client.New
-	defer locks.Close()
+	locks, leave := joinLocal() // or a client, from client.New
+	defer leave()
 
 	mux := http.NewServeMux()
 	mux.Handle("POST /customers/{id}/charge", chargeHandler(locks, func(context.Context, conch.Token) error {

@@ -22,22 +22,17 @@ func leaveNote(ctx context.Context, mutex *conch.Mutex, size int) error {
 }
 
 // BenchmarkSetNote measures SetNote with two other peers, in round trips to one of them.
-// With directories, a majority of the peers also syncs the note to its disk.
+// A majority of the peers also syncs the note to its disk.
 func BenchmarkSetNote(b *testing.B) {
-	b.Run("dir=off", func(b *testing.B) { benchmarkSetNote(b, func() string { return "" }) })
-	b.Run("dir=on", func(b *testing.B) { benchmarkSetNote(b, b.TempDir) })
-}
-
-func benchmarkSetNote(b *testing.B, dir func() string) {
 	roundTrip := startFloor(b)
 	floorWay := measureFloor(b, roundTrip)
 	config := conch.Config{Peers: addresses(b, 3)}
 	var others []*child.Process
 	for i, name := range []string{"b", "c"} {
-		config.Name, config.Dir = name, dir()
+		config.Name, config.Dir = name, b.TempDir()
 		others = append(others, startPeer(b, i+1, peerTask{Config: config}))
 	}
-	config.Name, config.Dir = "a", dir()
+	config.Name, config.Dir = "a", b.TempDir()
 	peer, err := conch.Join(b.Context(), config)
 	if err != nil {
 		b.Fatal(err)

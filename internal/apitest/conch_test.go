@@ -67,7 +67,7 @@ func socketCluster(t testing.TB, n int, algorithm string) []*conch.Peer {
 	var peers []*conch.Peer
 	for i := range n {
 		name := string(rune('a' + i))
-		peer, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: addrs, Algorithm: algorithm, TTL: long})
+		peer, err := conch.Join(t.Context(), conch.Config{Name: name, Peers: addrs, Algorithm: algorithm, TTL: long, Dir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)
 		}

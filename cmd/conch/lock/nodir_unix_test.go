@@ -9,21 +9,22 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/rpc/local"
+	"github.com/conchlock/conch/internal/testkit/system"
 )
 
-func TestJobRecordOnlyInMemoryGetsAWarning(t *testing.T) {
+func TestJobNeedsAStateDirectory(t *testing.T) {
 	t.Parallel()
-	const warning = "only in memory"
-	socket := t.TempDir() + "/s"
-	conchtest.Alone(t, "--dir", "", "--socket", socket, "--ttl", "1s")
-	_, durable := conchtest.Alone(t)
-	for addr, want := range map[string]bool{local.UnixPrefix + socket: true, durable: false} {
-		job := conchtest.StartLock(t, addr, "report", "--once", "today", "--", "true")
-		if code := job.Wait(); code != exit.OK || strings.Contains(job.Err.String(), warning) != want {
-			t.Errorf("the job exits with %d, want a warning: %t: %s", code, want, job.Err.String())
-		}
-		if _, out, _ := runConch(t, "status", "--addr", addr); strings.Contains(out, warning) != want {
-			t.Errorf("status, want a warning: %t: %s", want, out)
-		}
+	socket := system.ShortDir(t) + "/s"
+	conchtest.Alone(t, "--dir", "", "--socket", socket)
+	addr := local.UnixPrefix + socket
+
+	// No other machine runs the job either, so --code-not-acquired must not hide the refusal.
+	job := conchtest.StartLock(t, addr, "report", "--once", "today", "--code-not-acquired", "0", "--", "echo", "ran")
+	if job.Wait() != exit.False || job.Out.String() != "" || !strings.Contains(job.Err.String(), "start it with --dir") {
+		t.Errorf("the job is not refused: %s", job.Printed())
 	}
+	conchtest.StartLock(t, addr, "report", "--", "true").Exits(exit.OK)
+
+	_, durable := conchtest.Alone(t)
+	conchtest.StartLock(t, durable, "report", "--once", "today", "--", "true").Exits(exit.OK)
 }

@@ -96,8 +96,8 @@ func (in ingress) cluster(t *testing.T) (*conch.Peer, client.Config) {
 	}
 	listen := must(loopback.Free(2))
 	peers := conch.Peers{"a": in.before(t, listen[0]), "b": in.before(t, listen[1])}
-	a := must(conch.Join(t.Context(), conch.Config{Name: "a", Peers: peers, Listen: listen[0], TLS: tlsA}))
-	b := must(conch.Join(t.Context(), conch.Config{Name: "b", Peers: peers, Listen: listen[1], TLS: tlsB}))
+	a := must(conch.Join(t.Context(), conch.Config{Name: "a", Peers: peers, Listen: listen[0], TLS: tlsA, Dir: t.TempDir()}))
+	b := must(conch.Join(t.Context(), conch.Config{Name: "b", Peers: peers, Listen: listen[1], TLS: tlsB, Dir: t.TempDir()}))
 	l, server := must(inbound.ListenTCP("127.0.0.1:0", door)), service.New(env.Open(a))
 	server.Serve(l)
 	t.Cleanup(func() { _, _, _ = server.Close(), a.Close(), b.Close() })

@@ -40,7 +40,8 @@ func operateWith(t *testing.T, suffix string) *operated {
 		peers = append(peers, "--peer", name+suffix+"="+o.addrs[name])
 	}
 	peer := func(name string) []string {
-		return append([]string{"peer", "--name", name + suffix, "--socket", filepath.Join(o.dir, name), "--admin", "127.0.0.1:0", "--log-level", "off"}, peers...)
+		return append([]string{"peer", "--name", name + suffix, "--dir", filepath.Join(o.dir, name+".d"), "--socket", filepath.Join(o.dir, name),
+			"--admin", "127.0.0.1:0", "--log-level", "off"}, peers...)
 	}
 	address := serve(t, peer("a")...)
 	o.tab = open(t, address+"/ui/", chromedp.EmulateViewport(1280, 900), like("light"))
