@@ -138,10 +138,11 @@ func TestDoubtfulValues(t *testing.T) {
 			t.Errorf("--%s %s is %q, with the warning %q; want %q, %q", tt.flag, tt.text, value, stderr, tt.value, tt.warning)
 		}
 	}
-	if _, stderr := parse(t, []string{"lock"}, "addr"); !strings.Contains(stderr, "warning: $CONCH_ADDR is empty") {
+	if _, stderr := parse(t, []string{"lock"}, "addr", "--credential-file=ci"); !strings.Contains(stderr, "warning: $CONCH_ADDR is empty") {
 		t.Errorf("an empty variable: %q", stderr)
 	}
 
+	t.Setenv("CONCH_ADDR", "unix:x")
 	t.Setenv("CONCH_CREDENTIAL", "")
 	for file, warns := range map[string]bool{"": true, "named-by-conch-lock": false} {
 		t.Setenv("CONCH_CREDENTIAL_FILE", file)

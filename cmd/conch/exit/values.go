@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/internal/access/credential"
+	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/internal/jobs/period"
 )
 
@@ -170,14 +171,27 @@ func Variable(f *pflag.Flag) string {
 	return name
 }
 
+// peerFlags lists the flags that say which peer a client uses.
+func peerFlags() []string { return []string{"addr", "credential-file"} }
+
+// namesPeer reports whether a flag or a variable says which peer to use.
+func namesPeer(flags *pflag.FlagSet) bool {
+	return local.NamedInEnvironment() || slices.ContainsFunc(peerFlags(), func(name string) bool {
+		f := flags.Lookup(name)
+		return f != nil && f.Value.String() != ""
+	})
+}
+
 // warnValues warns about doubtful values on the command line and in the environment. Most come from
 // a shell variable that is not set.
 func warnValues(cmd *cobra.Command) {
 	flags := cmd.Flags()
+	usesDefaultPeer := flags.Lookup("addr") != nil && !namesPeer(flags)
 	flags.VisitAll(func(f *pflag.Flag) {
 		text, inEnv := os.LookupEnv(Variable(f))
 		list, isList := f.Value.(pflag.SliceValue)
 		switch {
+		case usesDefaultPeer && slices.Contains(peerFlags(), f.Name): // An empty value is an error here, or has no effect.
 		case !f.Changed:
 			if inEnv && text == "" {
 				Warn(cmd, "$%s %s", Variable(f), emptyWarning)

@@ -8,6 +8,16 @@ import (
 	"github.com/conchlock/conch/internal/access/credential"
 )
 
+// A pinned address would hide the empty variable from the conch lock of a rerun.
+func TestPinnedPeerLeavesAnEmptyVariableToBeRefused(t *testing.T) {
+	t.Setenv("CONCH_ADDR", "")
+	t.Setenv(credential.FileEnv, "")
+	t.Setenv(credential.Env, "")
+	if got := PinnedPeer(); got != nil {
+		t.Errorf("it pins %q", got)
+	}
+}
+
 func TestPinnedPeerFindsTheSameCredential(t *testing.T) {
 	home := t.TempDir()
 	t.Chdir(home)

@@ -75,7 +75,9 @@ func TestTwoPeersCouldBeMeant(t *testing.T) {
 
 	writeAddr(t, file, system)
 	want, change := system, func() error { return os.Chown(socket, 1, 1) } // Another user's socket does not count.
-	if os.Getuid() != 0 {
+	if os.Getuid() != 0 && exists(statedir.ServiceDir) {
+		t.Skip("this machine runs the service")
+	} else if os.Getuid() != 0 {
 		want, change = UnixPrefix+socket, func() error { return os.Chmod(file, 0) } // Nor does a file for other users.
 	}
 	if err := change(); err != nil {
@@ -83,6 +85,26 @@ func TestTwoPeersCouldBeMeant(t *testing.T) {
 	}
 	if addr, err := defaultAddr(file, places{session: socket}); addr != want || err != nil {
 		t.Errorf("got %q, %v; want %q", addr, err, want)
+	}
+}
+
+func TestTwoPeersWithoutAccessToTheService(t *testing.T) {
+	file, socket := machine(t)
+	service, user := t.TempDir(), places{session: socket}
+	if addr, err := addrWithoutAccess(file, service, user); addr != UnixPrefix+socket || err != nil {
+		t.Errorf("without a peer of her own: %q, %v", addr, err)
+	}
+
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	if addr, err := addrWithoutAccess(file, service, user); err == nil || !strings.Contains(err.Error(), SetAddr(UnixPrefix+socket)) {
+		t.Errorf("with two peers: %q, %v", addr, err)
+	}
+	if addr, err := addrWithoutAccess(file, filepath.Join(service, "none"), user); addr != UnixPrefix+socket || err != nil {
+		t.Errorf("with a service that has never run: %q, %v", addr, err)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 func TestMistakes(t *testing.T) {
 	for _, m := range []struct{ what, in, old, new string }{
 		{"a user with two peers gets one of them", "defaultAddr", "&& !leadsTo(list, info) {", "&& !leadsTo(list, info) && false {"},
+		{"a user outside the group gets her own peer", "addrWithoutAccess", "hasPeer && exists(serviceDir)", "hasPeer && false"},
 		{"a wrong file leads to the user's own peer", "defaultAddr", `return "", fmt.Errorf("%s: %w", file, err)`, "return user.addr()"},
 		{"a user with two peers of her own gets one of them", "places.addr", "case p.settled && inSession:", "case false:"},
 		{"a peer of another environment stands in", "places.addr", "inSession || p.reserved", "inSession"},
