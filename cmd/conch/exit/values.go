@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/conchlock/conch/internal/access/credential"
-	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/internal/jobs/period"
+	"github.com/conchlock/conch/internal/rpc/local"
 )
 
 // value is the value of a flag with a reader in front of it. All commands get the same readers, so
