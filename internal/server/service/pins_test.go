@@ -225,7 +225,7 @@ func TestPinnedRevocationWaitsForTheLease(t *testing.T) {
 	})
 }
 
-// A peer that is behind refuses a valid credential, as an older release does with a limited one. So a call
+// A peer that is behind refuses a valid credential. So a call
 // waits while the peer that has accepted the credential is silent, but not forever.
 func TestPinnedRefusalByAnotherPeerIsNotFinalAtOnce(t *testing.T) {
 	longtest.Skip(t)
