@@ -19,6 +19,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/peer/join"
@@ -60,6 +61,7 @@ type Peer struct {
 
 	daemon *daemon.Daemon
 	close  func() error
+	closed atomic.Bool // close has returned
 }
 
 // Join starts a peer as [conch.Join] does, and serves where c says. Warnings about the socket and the
@@ -92,7 +94,7 @@ func Join(ctx context.Context, peer conch.Config, c Config) (*Peer, error) {
 	if err != nil {
 		return nil, errors.Join(err, notices.Close())
 	}
-	return &Peer{d.Peer, d, sync.OnceValue(func() error { return errors.Join(d.Close(), notices.Close()) })}, nil
+	return &Peer{Peer: d.Peer, daemon: d, close: sync.OnceValue(func() error { return errors.Join(d.Close(), notices.Close()) })}, nil
 }
 
 func prefixed(err error) error {
@@ -110,4 +112,11 @@ func (p *Peer) AdminURL() string {
 
 // Close stops serving, and then closes the peer as [conch.Peer.Close] does. It first waits until clients
 // have released their locks or have a ticket to move them, for at most the TTL and a few seconds.
-func (p *Peer) Close() error { return p.close() }
+func (p *Peer) Close() error {
+	err := p.close()
+	isRepeated := p.closed.Swap(true)
+	if isRepeated && errors.Is(err, conch.ErrStillRunning) {
+		return p.Peer.Close() // The functions may have returned since.
+	}
+	return err
+}

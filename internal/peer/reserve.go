@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/hold/reserved"
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/peer/audit"
@@ -21,10 +22,12 @@ import (
 // openGate lets callers reach the node.
 func (p *Peer) openGate() {
 	p.gate, p.agent = gate.New(p.Node, p.Records), reserved.NewAgent(p, p.Env.Clock, p.label)
+	p.work = locker.NewWork()
 	p.Board = audited{p.board, p.audit, p.Records}
 	p.watching.Go(func() {
 		p.gate.Expire()
 		p.endLeases() // A node that has failed renews nothing.
+		p.work.Abandon()
 	})
 }
 

@@ -1,0 +1,22 @@
+package locker_test
+
+import (
+	"testing"
+
+	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/overlay"
+)
+
+// TestMistakes breaks the rules of Close, and demands that a test catches it:
+//
+//	CONCH_TESTS=deep go test ./internal/hold/locker -run TestMistakes -v
+func TestMistakes(t *testing.T) {
+	for _, m := range []struct{ what, tests, in, old, new string }{
+		{"Close does not wait for a function", "CloseHandsOver", "Work.beginClosing", "w.running == 0", "true"},
+		{"Close frees a lock when its wait is over", "CloseInside", "Work.Close", "return ErrStillRunning", "w.setIdle()\n\t\treturn ErrStillRunning"},
+		{"a function begins during Close", "CloseEndsAllWaits", "Work.Enter", "err != nil", "err != nil && false"},
+		{"a job that Close has stopped counts as done", "CloseLeavesAJob", "../../../Hold.finish", "h.mutex.work.Bind(ctx)", "context.WithCancel(ctx)"},
+	} {
+		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m", "../../apitest")
+	}
+}
