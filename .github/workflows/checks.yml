@@ -1,4 +1,5 @@
 # Runs .ci/run for each change, and .ci/run more each night or on request.
+# Each night, it also tests the Go client with the latest versions of its dependencies.
 name: Checks
 on:
   push:
@@ -27,3 +28,19 @@ jobs:
         run: .ci/run
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: sudo env "PATH=$PATH" .ci/run more # Only root can make the network namespaces of the slow tests.
+
+  # A program that imports the client can have newer dependencies than go.mod requires.
+  latest:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable # The latest dependencies may need it.
+          cache: false
+      - run: go get -u -t ./client/... ./conchtest/... ./internal/rpc/...
+      - run: go test -count=1 -timeout=40m ./client/... ./conchtest/... ./internal/rpc/...

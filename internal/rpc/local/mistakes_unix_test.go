@@ -23,4 +23,7 @@ func TestMistakes(t *testing.T) {
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, "AddrFile|TwoPeers|OwnPeer", "2m", ".")
 	}
+
+	broken := overlay.Edit{In: "grpcStream.Receive", Old: "return notRemote(err)", New: "return err"}
+	overlay.Mistake(t, longtest.Deep(), "a broken connection counts as an answer", broken, "OnlyAStatus", "2m", ".")
 }
