@@ -165,10 +165,10 @@ func TestNoFoundingWhileOldPeersCall(t *testing.T) {
 		defer stop()
 		_, err := w.Init(t.Context(), conch.Config{Name: "a"})
 		wantRefusal(t, err, "Listen", "old.invalid", "second cluster")
-		file := foundingFile("a.invalid")
-		w.wantWaiting(file, "a")
+		file := foundingFile("a.invalid", "b.invalid")
+		w.wantWaiting(file, "a", "b")
 		stop()
-		w.start(file, "a")
+		w.start(file, "a", "b")
 	})
 }
 

@@ -106,8 +106,8 @@ func TestRevokedFoundingFileExposesTheCA(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
-				file := foundingFile("a.invalid")
-				w.start(file, "a")
+				file := soloFile("a.invalid")
+				must(0, w.bootSolo(file, machine{name: "a"}))
 				a := w.peers["a"]
 				for _, text := range []string{w.invite("a", conch.Invite{Reusable: true}), file} {
 					if r := must(a.RevokeAndConfirm(t.Context(), asGiven(text), by())); r.CAExposed != (text == file) || len(r.Invitations) != 1 {

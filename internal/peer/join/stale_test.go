@@ -14,8 +14,8 @@ import (
 
 func TestJoinVia(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
-		file := foundingFile("a.invalid")
-		w.start(file, "a")
+		file := soloFile("a.invalid")
+		must(0, w.bootSolo(file, machine{name: "a"}))
 		invitation := w.invite("a", conch.Invite{Reusable: true})
 		w.start(invitation, "b", "c")
 		w.awaitVoters("a", "[a b c]")

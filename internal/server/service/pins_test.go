@@ -65,16 +65,22 @@ func sure[T any](v T, err error) func(*testing.T) T {
 
 // newPinned returns a cluster that peer a will found.
 func newPinned(t *testing.T) *pinned {
-	file := sure(invite.NewCluster([]string{virtual.Addr("a")}, time.Now()))(t)
+	file := sure(invite.NewCluster([]string{virtual.Addr("a"), virtual.Addr(virtual.Witness)}, time.Now()))(t)
 	return &pinned{t: t, world: virtual.NewWorld(), file: file, peers: make(map[string]*conch.Peer), stops: make(map[string]func())}
+}
+
+// join starts a peer. The first one founds the cluster.
+func (p *pinned) join(cfg conch.Config) *conch.Peer {
+	if len(p.peers) == 0 {
+		defer p.world.Back(p.t.Context(), cfg.Invitation, cfg.Name)()
+	}
+	return sure(p.world.Join(p.t.Context(), cfg))(p.t)
 }
 
 func (p *pinned) start(names ...string) *pinned {
 	for _, name := range names {
 		addr := name + ".invalid:7420"
-		peer := sure(p.world.Join(p.t.Context(), conch.Config{
-			Name: name, Advertise: virtual.Addr(name), ClientAddr: addr, Invitation: p.file.Encode(), TTL: pinnedTTL,
-		}))(p.t)
+		peer := p.join(conch.Config{Name: name, Advertise: virtual.Addr(name), ClientAddr: addr, Invitation: p.file.Encode(), TTL: pinnedTTL})
 		server, l := service.New(env.Open(peer)), virtual.NewListener()
 		if p.rules != nil {
 			server.Obey(func() *rules.Set { return p.rules }, func(audit.Refusal) {})

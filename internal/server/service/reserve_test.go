@@ -163,15 +163,17 @@ func TestRulesForReservations(t *testing.T) {
 // The mark is for good, so a call that waits for a majority must not outlive its right.
 func TestMarkEndsWithItsRight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		file, err := invite.NewCluster([]string{virtual.Addr("a")}, time.Now())
+		file, err := invite.NewCluster([]string{virtual.Addr("a"), virtual.Addr(virtual.Witness)}, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
 		world, peers := virtual.NewWorld(), make(map[string]*conch.Peer)
+		stopWitness := world.Back(t.Context(), file.Encode(), "a")
 		for _, name := range []string{"a", "b", "c"} {
 			if peers[name], err = world.Join(t.Context(), conch.Config{Name: name, Advertise: virtual.Addr(name), Invitation: file.Encode()}); err != nil {
 				t.Fatal(err)
 			}
+			stopWitness()
 			t.Cleanup(func() { _ = peers[name].Close() })
 		}
 		<-time.After(time.Minute) // The votes are given.
