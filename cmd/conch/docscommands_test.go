@@ -3,7 +3,9 @@ package main
 import (
 	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -89,6 +91,23 @@ func TestDocsCommandsWithQuotes(t *testing.T) {
 func hasFlag(cmd *cobra.Command, name string) bool {
 	cmd.InitDefaultHelpFlag()
 	return cmd.Flags().Lookup(name) != nil
+}
+
+// A copied line must not publish what its job prints.
+func TestNoRecipeKeepsOutput(t *testing.T) {
+	t.Parallel()
+	guides, _ := filepath.Glob("../../docs/*.md") // The patterns are valid.
+	others, _ := filepath.Glob("../../docs/re*/*.md")
+	recipe := regexp.MustCompile("(?m)^[^`\n]*(# conch|conch lock )[^`\n]*--keep-output.*")
+	for _, page := range slices.Concat(guides, others, []string{"../../README.md"}) {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if line := recipe.Find(text); line != nil {
+			t.Errorf("%s: %s", page, line)
+		}
+	}
 }
 
 // The lines that readers copy into cron and systemd also work on a bad day.

@@ -56,12 +56,13 @@ func TestLaptopGetsTheMessageOfTheREADME(t *testing.T) {
 	m.await("conch jobs | grep shop/report")
 	m.await("test -s mail")
 	m.says(0, "cat mail", strings.Split(strings.ReplaceAll(shown[3], "\n", " "), "03:00 CET")...)
+	m.run(1, "grep 'password authentication failed' mail")
 	m.await("grep 'password authentication failed' mailto")
 	m.says(0, "cat mailto", "To: ops@example.org")
 	showsRuns(t, m)
 }
 
-// showsRuns wants the failure of the README's job to be listed as docs/jobs.md shows it.
+// showsRuns wants the failure of the README's job, with --keep-output, to be listed as docs/jobs.md shows it.
 func showsRuns(t *testing.T, m *machine) {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/jobs.md")
@@ -69,6 +70,8 @@ func showsRuns(t *testing.T, m *machine) {
 	if shown == nil {
 		t.Fatalf("the page does not list a job's runs: %v", err)
 	}
+	m.run(0, "sed -i 's/^# conch: report/& --keep-output/' crontab")
+	m.run(2, "conch cron shop crontab --rerun report")
 	said, key := m.run(0, shown[1]), regexp.MustCompile(`^\S+/cron`)
 	for line := range strings.Lines(shown[2]) {
 		if !strings.Contains(masked(said), masked(key.ReplaceAllString(line, "/cron"))) {

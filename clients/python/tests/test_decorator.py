@@ -81,7 +81,7 @@ def test_each_call_of_a_coroutine_holds_the_lock(cluster, other, name, wrap):
 def test_a_job_runs_once(one, name):
     results = iter([KeyError, None])
 
-    @one.with_lock(name, every="month")
+    @one.with_lock(name, every="month", attempts=2)
     def job():
         if error := next(results):
             raise error

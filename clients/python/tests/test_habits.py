@@ -50,7 +50,7 @@ def test_many_names_do_not_flood_the_log(one, name, caplog):
 @each_kind
 def test_a_job_ends_with_release(one, name, in_task, caplog):
     async def work(client):
-        await (await client.lock(name + "/async", once="k")).release()
+        await (await client.lock(name + "/async", once="k", attempts=2)).release()
 
     one.lock(name).release()
     with one.lock(name, once="completed") as hold:
@@ -65,7 +65,7 @@ def test_a_job_ends_with_release(one, name, in_task, caplog):
     hold.release()
     assert not caplog.messages
     for _ in range(2):
-        one.lock(name, once="k").release()
+        one.lock(name, once="k", attempts=3).release()
         in_task(work)
     assert caplog.text.count("call hold.complete() first") == 2
 

@@ -72,7 +72,7 @@ def test_an_interrupted_exit_counts_a_run_as_failed(one, name, monkeypatch):
 
     with pytest.raises(KeyboardInterrupt), one.lock(name, once="k") as hold:
         monkeypatch.setattr(hold, "_judge_block", interrupt)
-    with one.lock(name, SOON, once="k") as again:
+    with one.lock(name, SOON, once="k", attempts=2) as again:
         assert again.token > hold.token
 
 

@@ -63,4 +63,12 @@ func TestNodeExample(t *testing.T) {
 	if again.Exits(0); again.Out.Len() > 0 {
 		t.Errorf("the job has run twice:\n%s", again.Printed())
 	}
+
+	if code, _, _ := runConch(t, "lock", "nightly-report", "--once", "failed", "--addr", s.socket(1), "--", "false"); code != 1 {
+		t.Fatalf("the failing run exits with %d", code)
+	}
+	late := report(2, "0", "--once", "failed")
+	if late.Exits(1); late.Out.Len() > 0 || !strings.Contains(late.Err.String(), "Error: lock \"nightly-report\": no attempts are left") {
+		t.Errorf("after a failed run:\n%s", late.Printed())
+	}
 }

@@ -82,7 +82,7 @@ func TestLockOnceToldToStop(t *testing.T) {
 			if code := r.Wait(); code != 0 || !strings.Contains(r.Err.String(), "does not count as done") {
 				t.Errorf("%s: exit %d, %s", name, code, r.Err.String())
 			}
-			if r = at.Lock("x", "--once", name, "--", "echo", "ran"); r.Wait() != 0 || r.Out.String() != "ran\n" || r.Err.Len() > 0 {
+			if r = at.Lock("x", "--once", name, "--attempts", "2", "--", "echo", "ran"); r.Wait() != 0 || r.Out.String() != "ran\n" || r.Err.Len() > 0 {
 				t.Errorf("after %s: %q, %q", name, r.Out.String(), r.Err.String())
 			}
 		}
@@ -96,7 +96,7 @@ func TestLockOnceWarns(t *testing.T) {
 			{"x --once k -- echo backup", "backup", ""},
 			{"x --once k -- echo backup", "", ""},
 			{"x --once k -- echo vacuum", "", `another program, "echo #`},
-			{"x --once k -- true", "", `"true" is not run`},
+			{"x --once k --program echo -- true", "", `"echo" is not run`},
 			{"y --every month --zone Asia/Tokyo -- printenv CONCH_KEY", "-01T00:00/month/Asia/Tokyo", ""},
 			{"y --every 366d -- printenv CONCH_KEY", "Z/8784h", "from every month in Asia/Tokyo to every 8784h"},
 		} {

@@ -18,16 +18,88 @@ import (
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
+const hourlyLine = `(?m)^0 \* \* \* \*  conch lock report (.*) -- `
+
+// recipeFlags returns the flags that the first group of a pattern matches in a file of the repository.
+// They may be quoted as in a shell, or as in a list of YAML.
+func recipeFlags(t *testing.T, file, pattern string) (flags []string) {
+	t.Helper()
+	text, err := os.ReadFile("../../../" + file)
+	recipe := regexp.MustCompile(pattern).FindStringSubmatch(string(text))
+	if recipe == nil {
+		t.Fatalf("%s has no recipe: %v", file, err)
+	}
+	for _, word := range regexp.MustCompile(`'[^']*'|"[^"]*"|[^\s,]+`).FindAllString(recipe[1], -1) {
+		flags = append(flags, strings.Trim(word, `'"`))
+	}
+	return flags
+}
+
+// failingAtFirst returns a command whose first runs fail, and counts its runs.
+func failingAtFirst(failures int, runs *int) func() command.Result {
+	return func() command.Result {
+		*runs++
+		if *runs <= failures {
+			return command.Result{Code: 3}
+		}
+		return command.Result{}
+	}
+}
+
+// After a failed run, the scheduled recipes run nothing on the other machines, and say what to do.
+func TestRecipesDoNotRepeatAFailedRun(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string][]string{
+		"cron":       recipeFlags(t, "docs/schedulers.md", `(?m)^0 3 \* \* \*  conch lock report (.*) -- `),
+		"systemd":    recipeFlags(t, "docs/schedulers.md", `ExecStart=\S+ lock report (.*) -- `),
+		"Kubernetes": recipeFlags(t, "packaging/kubernetes-invitation/cronjob.yaml", `(?s)"nightly-report", (.*?) "--",`),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c, runs := holdkind.Lease.Cluster(t, 3), 0
+			<-time.After(10 * time.Second)
+			flags := append([]string{"report", "--grace", "25h"}, flags...) // The test does not wait for 03:00.
+			start := func(peer string, more ...string) (int, string) {
+				return playArgs(t.Context(), t, c.Client(peer), holdkind.Plain, slices.Concat(flags, more), failingAtFirst(1, &runs))
+			}
+
+			if code, text := start("a"); code != 3 {
+				t.Errorf("%s: the first machine exits with %d: %s", name, code, text)
+			}
+			code, text := start("b")
+			if code != exit.NotAcquired || runs != 1 || !strings.HasSuffix(text, howToRepeat) {
+				t.Errorf("%s: the second machine exits with %d after %d runs: %s", name, code, runs, text)
+			}
+			if code, text := start("c", "--rerun"); code != 0 || runs != 2 {
+				t.Errorf("%s: the rerun exits with %d after %d runs: %s", name, code, runs, text)
+			}
+		})
+	}
+}
+
+// The job that must not miss a day is tried again by the same start, and by that of the next hour.
+func TestHourlyStartsMakeUpForFailures(t *testing.T) {
+	t.Parallel()
+	args := append([]string{"report"}, recipeFlags(t, "docs/reference/schedules.md", hourlyLine)...)
+	synctest.Test(t, func(t *testing.T) {
+		longTTL := func(c *conch.Config) { c.TTL = time.Minute } // It makes idle hours cheap.
+		c, runs := holdkind.Lease.Cluster(t, 1, longTTL), 0
+		began := time.Now()
+		for hour, want := range []struct{ code, runs int }{{3, 3}, {0, 5}} {
+			<-time.After(time.Until(began.Add(time.Duration(hour) * time.Hour)))
+			code, text := playArgs(t.Context(), t, c.Client("a"), holdkind.Plain, args, failingAtFirst(4, &runs))
+			if code != want.code || runs != want.runs {
+				t.Errorf("start %d exits with %d after %d runs, want %+v: %s", hour+1, code, runs, want, text)
+			}
+		}
+	})
+}
+
 // The manual's job that must not miss a day runs once a day, and gives cron nothing to mail, across both
 // changes of daylight saving time.
 func TestHourlyStartsRunOnceADay(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/reference/schedules.md")
-	recipe := regexp.MustCompile(`(?m)^0 \* \* \* \*  conch lock report (.*) -- `).FindSubmatch(page)
-	if recipe == nil {
-		t.Fatalf("the manual has no recipe: %v", err)
-	}
+	flags := recipeFlags(t, "docs/reference/schedules.md", hourlyLine)
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +116,7 @@ func TestHourlyStartsRunOnceADay(t *testing.T) {
 				c.Restart("a")
 				<-time.After(time.Until(hour))
 				for _, zone := range []*time.Location{berlin, time.UTC} {
-					if startSilently(t, c.Client("a"), strings.Fields(string(recipe[1])), zone) {
+					if startSilently(t, c.Client("a"), flags, zone) {
 						runs = append(runs, hour)
 					}
 				}
@@ -69,7 +141,7 @@ func startSilently(t *testing.T, from conch.Locks, flags []string, zone *time.Lo
 	cmd := new(cobra.Command)
 	o.addJob(cmd)
 	o.addRequest(cmd)
-	cmd.Flags().Bool("keep-output", false, "") // No command runs here, so there is no output.
+	o.retry.add(cmd)
 	cmd.SetOut(&said)
 	cmd.SetErr(&said)
 	cmd.SetContext(t.Context())

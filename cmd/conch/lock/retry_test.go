@@ -22,9 +22,14 @@ import (
 // playStart does what conch lock does, with a function in place of the command. The line has the lock and
 // the flags. The text is all that Conch prints.
 func playStart(ctx context.Context, t *testing.T, from conch.Locks, kind holdkind.Kind, line string, work func() command.Result) (code int, text string) {
+	return playArgs(ctx, t, from, kind, strings.Fields(line), work)
+}
+
+// playArgs is playStart for arguments that may contain spaces.
+func playArgs(ctx context.Context, t *testing.T, from conch.Locks, kind holdkind.Kind, args []string, work func() command.Result) (code int, text string) {
 	var o lockOptions
 	var said strings.Builder
-	cmd, args := new(cobra.Command), strings.Fields(line)
+	cmd := new(cobra.Command)
 	o.addJob(cmd)
 	o.addRequest(cmd)
 	o.retry.add(cmd)
@@ -41,7 +46,7 @@ func playStart(ctx context.Context, t *testing.T, from conch.Locks, kind holdkin
 	}
 	end, ok := errors.AsType[exit.Error](err)
 	if err != nil && !ok {
-		t.Errorf("%s: no exit code: %v", line, err)
+		t.Errorf("%s: no exit code: %v", args, err)
 	}
 	if end.Err != nil {
 		said.WriteString(end.Err.Error())
