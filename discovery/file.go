@@ -74,6 +74,10 @@ func parseLine(line []byte) (name, addr string, err error) {
 	if _, err := plain.Check(line); err != nil {
 		return "", "", err
 	}
+	if err := plain.CheckLine(string(line)); err != nil {
+		return "", "", err
+	}
+
 	text, _, _ := strings.Cut(string(line), "#")
 	switch fields := strings.Fields(text); len(fields) {
 	case 0:

@@ -33,7 +33,7 @@ func TestPeersFileAsPeopleWriteIt(t *testing.T) {
 			t.Errorf("%q: %v\nwant %s", text, err, want)
 		}
 	}
-	for _, text := range []string{"# peers\ra 127.0.0.1:1\r", "a 127.0.0.1:1\rb 127.0.0.1:2\r"} {
+	for _, text := range []string{"# peers\ra 127.0.0.1:1\r", "a 127.0.0.1:1 # first\rb 127.0.0.1:2\r"} {
 		if peers, err := discovery.Parse("F", []byte(text)); err == nil {
 			t.Errorf("%q, whose lines end with carriage returns, is read as %v", text, peers)
 		}

@@ -67,6 +67,9 @@ func parseKeyring(name string, text []byte) ([][]byte, error) {
 	n := 0
 	for line := range bytes.Lines(plain.Text(text)) {
 		n++
+		if err := plain.CheckLine(string(line)); err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", name, n, err)
+		}
 		word, _, _ := strings.Cut(string(line), "#")
 		if word = strings.TrimSpace(word); word == "" {
 			continue

@@ -27,6 +27,7 @@ func TestParseKeyring(t *testing.T) {
 		{"# nothing\n\n", "k:2: no keys"},
 		{key(1, 16) + "\n" + key(1, 16), "k:2: this key is a duplicate"},
 		{key(1, 17), "k:1: the key has 17 bytes"},
+		{key(1, 16) + " # new\r" + key(2, 16) + "\r", "k:1: the line has a carriage return"},
 		{"hunter2!", "k:1: this is not base64"},
 		{key(1, 16) + key(2, 16), "k:1: this is not base64"},
 		{"# a\n" + key(1, 8), "k:2: the key has 8 bytes"},

@@ -7,8 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/pelletier/go-toml/v2"
-
 	"github.com/conchlock/conch/internal/access/rights"
 	"github.com/conchlock/conch/internal/text/tomlfile"
 	"github.com/conchlock/conch/internal/text/words"
@@ -66,19 +64,11 @@ func parseFor(proofs Proofs, name string, file []byte, lookup Lookup) (s *Set, w
 	return s, p.warnings, nil
 }
 
-// ruleLines returns the line in which each rule of a valid text begins. The decoder tells positions only
-// in its errors, and a struct without fields makes each table an error.
+// ruleLines returns the lines that begin with two brackets. The decoder does not tell where a table is.
 func ruleLines(text []byte) (lines []int) {
-	err := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields().Decode(&struct{}{})
-	unknown, ok := errors.AsType[*toml.StrictMissingError](err)
-	if !ok {
-		return nil
-	}
-
-	for _, at := range unknown.Errors {
-		if slices.Equal(at.Key(), []string{table}) {
-			line, _ := at.Position()
-			lines = append(lines, line)
+	for i, line := range bytes.Split(text, []byte("\n")) {
+		if bytes.HasPrefix(bytes.TrimSpace(line), []byte("[[")) {
+			lines = append(lines, i+1)
 		}
 	}
 	return lines

@@ -162,6 +162,7 @@ func TestWrong(t *testing.T) {
 		{"a missing key", right + "[[rule]]\nwho = \"anyone\"\nmay = \"see\"\n", "F:5: the rule has no key locks"},
 		{"one bracket", "[rule]\nwho = \"anyone\"\n", "F: rule: write [[rule]], with two brackets, before each rule"},
 		{"a list of texts", "rule = [\"a\", \"b\"]\n", "F: rule: write [[rule]]"},
+		{"an inline table", `rule = [{who = "anyone", locks = "x", may = "see"}]`, "F: rule: write [[rule]]"},
 		{"a table in a rule", right + "[rule.deny]\nwho = \"anyone\"\n", "F:1: deny: there is no such key"},
 		{"no head", "who = \"anyone\"\nlocks = \"x\"\n", "F: locks: write [[rule]] before each rule"},
 		{"another table", right + "[peers]\na = \"b\"\n", "F: peers: write [[rule]]"},

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/conchlock/conch/internal/text/plain"
 )
 
 // maxLine keeps a command or a variable well below the 128 KiB that Linux passes to a program.
@@ -126,11 +128,13 @@ func isNamedField(word string) bool {
 
 // check finds the faults that any kind of line can have.
 func (l line) check() error {
+	if err := plain.CheckLine(l.text); err != nil {
+		return err
+	}
+
 	switch {
 	case strings.Contains(l.text, "\x00"):
 		return errors.New("the line has a NUL byte: save the file as UTF-8 text")
-	case strings.Contains(l.text, "\r"): // An editor may show a job behind it on a line of its own.
-		return errors.New("the line has a carriage return in its middle: save the file with LF or CRLF as its line ending")
 	case strings.Contains(l.text, "\uFEFF"):
 		return errors.New("the line has a byte-order mark in its middle, as where two files were joined: replace the mark by a newline")
 	case l.kind != plainComment && len(l.text) > maxLine:

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"syscall"
 	"unicode/utf8"
 
@@ -55,6 +56,15 @@ func Check(text []byte) (line int, err error) {
 }
 
 var errEncoding = errors.New("not UTF-8 text; save the file as UTF-8")
+
+// CheckLine refuses a line with a carriage return in its middle. An editor shows what follows as a line
+// of its own, but after a # it would be read as a part of the comment.
+func CheckLine(line string) error {
+	if strings.Contains(strings.TrimSpace(line), "\r") {
+		return errors.New("the line has a carriage return in its middle: save the file with LF or CRLF as its line ending")
+	}
+	return nil
+}
 
 // Reader is Text for a file that is read in pieces.
 func Reader(file io.Reader) io.Reader {
