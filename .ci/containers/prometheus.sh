@@ -85,7 +85,7 @@ conch lock late --every 5s -- true
 expect ConchDiskNearlyFull ConchJobFailing ConchJobOverdue
 check_dashboard
 rm c/filler
-conch lock failing --once today -- true
+conch lock failing --once today --rerun -- true
 conch jobs forget late --reason 'it is no longer wanted'
 expect
 

@@ -71,6 +71,7 @@ func showsRuns(t *testing.T, m *machine) {
 		t.Fatalf("the page does not list a job's runs: %v", err)
 	}
 	m.run(0, "sed -i 's/^# conch: report/& --keep-output/' crontab")
+	m.run(0, "conch jobs forget shop/report") // The page shows a first failure.
 	m.run(2, "conch cron shop crontab --rerun report")
 	said, key := m.run(0, shown[1]), regexp.MustCompile(`^\S+/cron`)
 	for line := range strings.Lines(shown[2]) {

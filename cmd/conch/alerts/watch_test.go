@@ -80,8 +80,14 @@ func (s *site) once(machines, want string) {
 
 func (s *site) runJob(kind holdkind.Kind, result error, options ...conch.Option) {
 	s.t.Helper()
-	work := func(context.Context, conch.Token) error { time.Sleep(time.Second); return result }
-	if err := kind.Mutex(s.t, s.Peer("b"), "report").Do(s.t.Context(), work, append(options, conch.WithLabel("web1"))...); !errors.Is(err, result) {
+	work := func(ctx context.Context, h *conch.Hold) error {
+		time.Sleep(time.Second)
+		if result == nil {
+			return nil
+		}
+		return errors.Join(result, h.Fail(ctx, result)) // Without Fail, the message would lack the text.
+	}
+	if err := kind.Mutex(s.t, s.Peer("b"), "report").DoHold(s.t.Context(), work, append(options, conch.WithLabel("web1"))...); !errors.Is(err, result) {
 		s.t.Errorf("the job returned %v, want %v", err, result)
 	}
 	kind.Release(s.t, s.Peer("b"), "report")
@@ -98,9 +104,9 @@ func TestOneMessageForAFailedJob(t *testing.T) {
 		s.round("abc", "")
 		s.runJob(kind, errJob, conch.Once("1"))
 		s.once("abc", newFailure+seen)
-		s.runJob(kind, errJob, conch.Once("1"))
+		s.runJob(kind, errJob, conch.Once("1"), conch.Rerun())
 		s.round("cba", "")
-		s.runJob(kind, nil, conch.Once("1"))
+		s.runJob(kind, nil, conch.Once("1"), conch.Rerun())
 		s.once("cba", success+seen)
 	})
 }
@@ -140,7 +146,7 @@ func TestBrokenMailerSilencesNobody(t *testing.T) {
 		s.runJob(holdkind.Plain, errJob, conch.Once("1"))
 		s.once("abc", newFailure+"\n\nSeen by c.")
 		s.mailers["a"] = s.mailers["b"]
-		s.runJob(holdkind.Plain, nil, conch.Once("1"))
+		s.runJob(holdkind.Plain, nil, conch.Once("1"), conch.Rerun())
 		s.once("abc", success+"\n\nSeen by c.")
 	})
 }

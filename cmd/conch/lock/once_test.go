@@ -19,7 +19,7 @@ import (
 )
 
 // A command succeeds once for each key, and conch why says who has done it. One that fails
-// leaves the rest to the next.
+// leaves the rest to the next, if it has an attempt left.
 func TestLockOnce(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
@@ -38,7 +38,7 @@ func TestLockOnce(t *testing.T) {
 			{"--every 366d", "true", 0},
 			{"--every 366d --code-done 9", "true", 9},
 		} {
-			args := append([]string{"x", label, program, "--shell"}, strings.Fields(tt.flags)...)
+			args := append([]string{"x", label, program, "--attempts=2", "--shell"}, strings.Fields(tt.flags)...)
 			r := at.Lock(append(args, "--", "echo '"+tt.flags+"' >>"+log+"; "+tt.command)...)
 			if code := r.Wait(); code != tt.code || r.Out.Len()+r.Err.Len() > 0 {
 				t.Errorf("conch lock %s: exit %d, want %d; %q, %q", tt.flags, code, tt.code, r.Out.String(), r.Err.String())
@@ -164,7 +164,7 @@ func TestLockSchedule(t *testing.T) {
 			}
 		}
 		lock := func(grace, zone, command string) *child.Process {
-			return at.Lock("x", "--schedule", schedule, "--zone", zone, "--grace", grace, "--program", "job", "--label", "in "+zone, "--shell", "--", command)
+			return at.Lock("x", "--schedule", schedule, "--zone", zone, "--grace", grace, "--attempts", "3", "--program", "job", "--label", "in "+zone, "--shell", "--", command)
 		}
 		check("", exit.OK, "no job is known")
 		check("x", exit.False, "has ever run")
@@ -207,7 +207,7 @@ func TestLockMaxTime(t *testing.T) {
 			if _, stdout, _ := runConch(t, "jobs", name, "--addr", at.Addr); !strings.Contains(stdout, "exit 124") {
 				t.Errorf("%s: %s", name, stdout)
 			}
-			if r = at.Lock(name, "--once", "k", "--try", "--max-time", "1h", "--", "echo", "ran"); r.Wait() != 0 || r.Out.String() != "ran\n" {
+			if r = at.Lock(name, "--once", "k", "--attempts", "2", "--try", "--max-time", "1h", "--", "echo", "ran"); r.Wait() != 0 || r.Out.String() != "ran\n" {
 				t.Errorf("after %s: %q, %q", name, r.Out.String(), r.Err.String())
 			}
 		}

@@ -43,7 +43,7 @@ func TestPeriods(t *testing.T) {
 		for _, p := range c.Peers {
 			machines.Go(func() { // cron would start it anew at the next time
 				for code := -1; code != 0; {
-					r := conchtest.StartLock(t, p.Addr(), "job", "--once", key, "--", job, about, p.Name)
+					r := conchtest.StartLock(t, p.Addr(), "job", "--once", key, "--attempts", "1000", "--", job, about, p.Name)
 					code = r.Wait()
 					t.Logf("period %d at %s: exit %d: %s", i, p.Name, code, r.Err.String())
 				}
@@ -70,7 +70,7 @@ func TestPeriods(t *testing.T) {
 	t.Logf("%d periods, each done once; %d peers were killed", periods, killed)
 }
 
-// A job that succeeds while no majority is left counts as a success, but it may run again. One
+// A job that succeeds while no majority is left counts as a success, but a second attempt may repeat it. One
 // that is recorded does not, even if all peers have crashed since.
 func TestNotRecorded(t *testing.T) {
 	longtest.Skip(t)
@@ -102,7 +102,7 @@ func TestNotRecorded(t *testing.T) {
 		conchtest.Wait(t, "the peer", p.Listens)
 	}
 	again := func() {
-		if r := conchtest.StartLock(t, c.Peers[1].Addr(), "job", "--once", "0", "--", job, about, "b"); r.Wait() != 0 {
+		if r := conchtest.StartLock(t, c.Peers[1].Addr(), "job", "--once", "0", "--attempts", "2", "--", job, about, "b"); r.Wait() != 0 {
 			t.Error(r.Err.String())
 		}
 	}
