@@ -3,6 +3,7 @@ package upgrade
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -16,6 +17,8 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/conchlock/conch"
+	conchclient "github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/rpc/fault"
@@ -42,8 +45,7 @@ func checkStatus(t *testing.T, r *release, m *machine) {
 	}
 }
 
-// checkJobs expects the states of the jobs, and no warning. A previous peer blames an earlier release for
-// each run that is not marked as checked.
+// checkJobs expects the states of the jobs, and the numbers of their runs.
 func checkJobs(t *testing.T, r *release, m *machine, runs int) {
 	if j := jobAt(t, r, m, pausedJob); j.State != view.JobPaused || j.Runs != 1 {
 		t.Errorf("the paused job is %s after %d runs, want 1 run", j.State, j.Runs)
@@ -53,26 +55,32 @@ func checkJobs(t *testing.T, r *release, m *machine, runs int) {
 	}
 }
 
-// jobAt returns a job, about which there must be no warning.
+// jobAt returns a job, about which there must be no warning. A previous peer blames an earlier release for
+// the latest run of a job with a limit, unless that run is marked as checked.
 func jobAt(t *testing.T, r *release, m *machine, name string) view.Job {
 	t.Helper()
-	list := ask[struct {
-		Jobs    []view.Job
-		Warning string
-	}](t, r, m.env(), "jobs", name)
+	type listed struct {
+		view.Job
+		Blamed *view.Run `json:"unchecked"` // by the previous release
+	}
+	list := ask[struct{ Jobs []listed }](t, r, m.env(), "jobs", name)
 	if len(list.Jobs) != 1 {
 		t.Fatalf("the jobs that begin with %q are %+v, want one", name, list.Jobs)
 	}
-	if warning := list.Warning + list.Jobs[0].Warning; warning != "" {
-		t.Errorf("%s has a warning: %s", name, warning)
+
+	j := list.Jobs[0]
+	if j.Warning != "" {
+		t.Errorf("%s has a warning: %s", name, j.Warning)
 	}
-	return list.Jobs[0]
+	if j.Blamed != nil {
+		t.Errorf("%s blames an earlier release for the run %+v", name, j.Blamed)
+	}
+	return j.Job
 }
 
 // checkBeside lets one release do an operator's tasks at a peer of the other release.
 func checkBeside(t *testing.T, r *release, m *machine) {
 	t.Run("open", func(t *testing.T) { checkOpen(t, r, m) })
-	t.Run("run", func(t *testing.T) { checkRun(t, r, m) })
 	t.Run("restore", func(t *testing.T) { checkRestore(t, r, m) })
 	t.Run("credential", func(t *testing.T) { checkCredential(t, r, m) })
 	t.Run("join", func(t *testing.T) { checkJoin(t, r, m) })
@@ -116,14 +124,27 @@ func requestOf(t *testing.T, frames []byte, method string) []byte {
 	return after[:length-head-len(method)]
 }
 
-// checkRun runs a job with each client, and lets the peer's release judge that run.
-func checkRun(t *testing.T, r *release, m *machine) {
-	for _, c := range []client{{r, false}, {r, true}} {
+// checkRuns runs a job with each client at a current peer, and reads the record at a previous one. The
+// command writes that record itself, whereas the peer writes it for Python.
+func checkRuns(t *testing.T, clients []client, current, previous *machine) {
+	for _, c := range clients {
 		name := "run by " + c.String()
-		c.do(t, m.env(), limited, name, "only").Finish()
-		if j := jobAt(t, m.release, m, name); j.State != view.JobOK {
+		c.do(t, current.env(), limited, name, "only").Finish()
+		if j := jobAt(t, previous.release, previous, name); j.State != view.JobOK {
 			t.Errorf("%s is %s, want %s", name, j.State, view.JobOK)
 		}
+	}
+}
+
+// checkErrorKind tries a held lock with the current Go client. A previous peer tells the kind of an error
+// only to a client that sends mux.DetailHeader. The command's exit code does not depend on that kind.
+func checkErrorKind(t *testing.T, m *machine, held string) {
+	locks, err := conchclient.New(conchclient.Config{Addr: "unix:" + m.socket})
+	check(t, err)
+	defer func() { check(t, locks.Close()) }()
+
+	if _, err := locks.Mutex(held).TryLock(t.Context()); !errors.Is(err, conch.ErrTaken) {
+		t.Errorf("TryLock fails with %v, want ErrTaken", err)
 	}
 }
 
@@ -132,7 +153,7 @@ func checkRun(t *testing.T, r *release, m *machine) {
 func checkRestore(t *testing.T, r *release, m *machine) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	m.release.run(t, m.env(), "backup", backup)
-	r.run(t, m.env(), "restore", backup, "--yes")
+	r.run(t, m.env(), "restore", backup)
 	exits(t, client{release: r}.do(t, m.env(), job, pausedJob, "after the restore"), exit.NotAcquired)
 }
 

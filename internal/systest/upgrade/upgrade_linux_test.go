@@ -56,6 +56,8 @@ func TestUpgradeAndGoBack(t *testing.T) {
 	u.detach(t, a)
 	u.checkCluster(t, "a upgraded", a, c)
 	u.detach(t, c)
+	t.Run("records of runs", func(t *testing.T) { checkRuns(t, u.clients(), a, c) })
+	t.Run("kind of an error", func(t *testing.T) { checkErrorKind(t, c, u.held[0].name) })
 	t.Run("previous release at a current peer", func(t *testing.T) { checkBeside(t, previous, a) })
 	t.Run("current release at a previous peer", func(t *testing.T) { checkBeside(t, current, c) })
 
@@ -201,7 +203,6 @@ func (u *upgrade) checkClient(t *testing.T, c client, m *machine) {
 		u.token = max(u.token, token)
 	}
 
-	// A previous peer tells the kind of an error only to a client that sends mux.DetailHeader.
 	for _, name := range append([]string{u.held[0].name}, u.detached...) {
 		exits(t, c.do(t, env, try, name), exit.NotAcquired)
 	}
