@@ -27,6 +27,7 @@ func mocks() map[string]string {
 		"inspect": pass + `unset _ SHLVL; export -p; umask; for n in 3 4 5 6 7 8 9; do (: >&$n) 2>/dev/null && echo open $n; done; :`,
 		"quit":    pass + `exit $1`,
 		"grep":    pass + `exit $1`,
+		"under":   `"$@"`,
 		"first":   `read -r line; echo "$line"`,
 		"flood":   `while echo line; do :; done`,
 		"fetch":   `trap '' PIPE; while echo line 2>/dev/null; do :; done; exit 23`,
@@ -141,18 +142,32 @@ func TestExitCodes(t *testing.T) {
 			"{ quit 3 || true; } | pass":           0,
 
 			// A reader may leave early, and only its writers are excused.
-			"flood | first":                   0,
-			"set -e; flood | pass | first":    0,
-			"fetch | first | pass":            0,
-			"flood | first | quit 5 | pass":   5,
-			"flood | first && quit 6 | pass":  6,
-			"emit | $BIN/grep 1 | pass && :":  0,
-			"IFS=0123; emit | quit 10 | pass": 10,
+			"flood | first":                         0,
+			"set -e; flood | pass | first":          0,
+			"fetch | first | pass":                  0,
+			"flood | first | quit 5 | pass":         5,
+			"flood | first && quit 6 | pass":        6,
+			"emit | $BIN/grep 1 | pass && :":        0,
+			`emit | "$BIN/grep" 1 | pass`:           0,
+			"emit | under $BIN/grep 1 | pass":       0,
+			"GREP=$BIN/grep; emit | $GREP 1 | pass": 0,
+			"IFS=0123; emit | quit 10 | pass":       10,
 		} {
 			got := sh.run(sh.rewrite(line))
 			if got.code != want || strings.Contains(got.files, "replaced") {
 				t.Errorf("%s: got %+v, want exit code %d", line, got, want)
 			}
+		}
+	})
+}
+
+// The waiting shell gets each signal that is passed on to the job's processes.
+func TestWaitOutlastsASignalForTheChain(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh shell) {
+		script := sh.rewrite("emit >done &")
+		script.Env[0] += "; kill -USR1 $$; kill -USR2 $$" // The shell is still set up as during its wait.
+		if got := sh.run(script); got.code != 0 {
+			t.Errorf("got %+v", got)
 		}
 	})
 }
