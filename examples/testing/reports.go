@@ -9,7 +9,7 @@ import (
 )
 
 // Write writes the report, which takes an hour, unless today's report is done. It stops
-// if it loses the lock.
+// if it loses the lock. The report is safe to repeat, so it gets three attempts.
 func Write(ctx context.Context, locks conch.Locks) error {
 	return locks.Mutex("report").Do(ctx, func(ctx context.Context, _ conch.Token) error {
 		select {
@@ -18,7 +18,7 @@ func Write(ctx context.Context, locks conch.Locks) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-	}, conch.Every(24*time.Hour, 0))
+	}, conch.Every(24*time.Hour, 0), conch.WithAttempts(3))
 }
 
 // Serve publishes addr as the address of the report server whenever this program leads.

@@ -209,7 +209,7 @@ func TestFullDisks(t *testing.T) {
 		setFull(false)
 		s.once("a", newFailure+seen+"\nOVER: a can use .*")
 		// The note exists now, and the next one is no larger.
-		s.runJob(holdkind.Plain, nil, conch.Once("1"))
+		s.runJob(holdkind.Plain, nil, conch.Once("1"), conch.Rerun())
 		setFull(true)
 		reports()
 	})

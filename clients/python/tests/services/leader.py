@@ -7,7 +7,6 @@ import time
 from services.files import PERIOD
 
 _REACTION = 1.5  # A job goes on for so many seconds after an event, unless something cuts it off.
-_FREEZES = 4
 
 
 def _replica_of(stage, entry):
@@ -49,16 +48,22 @@ def two_forced_unlocks(stage):
             assert result.returncode == 0, result.stderr
 
 
-def a_frozen_leader(stage):
+def a_frozen_leader(stage, times=4):
     """Freeze the leader until its successor has run the job. It wakes with its timer due.
 
     The timer then races with the news of the loss, so this happens several times.
     """
     stage.start_pair()
-    for _ in range(_FREEZES):
+    for _ in range(times):
         run = stage.await_entry("ends", stage.now())
         with stage.frozen(_replica_of(stage, run)):
             stage.await_entry("ends", stage.now())
+    stage.watch(_REACTION)
+
+
+def an_often_frozen_leader(stage):
+    """Repeat the race so often that a recipe without a check is all but certain to lose it."""
+    a_frozen_leader(stage, times=40)
 
 
 def recycling(stage):

@@ -116,7 +116,12 @@ WITHDRAWN = {
         leader.two_forced_unlocks,
         "two runs",
     ),
-    "no-check": (withdrawn.UNCHECKED_SLEEP, FROZEN["uvicorn"], leader.a_frozen_leader, "two runs"),
+    "no-check": (
+        withdrawn.UNCHECKED_SLEEP,
+        FROZEN["uvicorn"],
+        leader.an_often_frozen_leader,
+        "two runs",
+    ),
     "dependency-cancelled": (
         withdrawn.DEPENDENCY,
         REQUESTS["fastapi"],

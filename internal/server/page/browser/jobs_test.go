@@ -206,7 +206,7 @@ func TestOutputOfFailedJob(t *testing.T) {
 	o := withPast(t, 8)
 	output := "Traceback (most recent call last):\n  File \"/srv/" + strings.Repeat("shop/", 30) + "export.py\", line 12, in <module>\n" +
 		"    print(\"<img id=markup src=x>\", row[\"customer\"])\nKeyError: 'customer'"
-	o.shell(`for try in 1 2; do ! conch lock customers --once 2027-01 --label web1 --keep-output -- sh -c 'echo "$0" >&2; exit 1' "$1"; done`, output)
+	o.shell(`for try in 1 2; do ! conch lock customers --once 2027-01 --attempts 2 --label web1 --keep-output -- sh -c 'echo "$0" >&2; exit 1' "$1"; done`, output)
 	o.says("#jobs", "KeyError: 'customer'")
 	o.wait(`!document.querySelector("#markup")`)
 	o.fits("jobs-cause")
