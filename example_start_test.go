@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log"
 	"os"
+	"time"
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
