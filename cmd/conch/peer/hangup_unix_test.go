@@ -49,7 +49,7 @@ func TestServiceOutlivesHangUp(t *testing.T) {
 	send(syscall.SIGHUP, "got SIGHUP and goes on")
 	configure("ttl = \"9s\"\n")
 	send(syscall.SIGHUP, file+" has changed: restart the peer")
-	send(syscall.SIGTERM, file+":2: dir has no effect: the command line has --dir "+dir)
+	send(syscall.SIGTERM, file+": dir has no effect: the command line has --dir "+dir)
 	if code := p.Wait(); code != 0 || strings.Count(p.Err.String(), "has no effect") != 1 {
 		t.Errorf("exit %d:\n%s", code, &p.Err)
 	}

@@ -83,8 +83,10 @@ func verdictOn(t *testing.T, keys map[string]string) string {
 	writeFile(t, "f.toml", text.String())
 	code, _, stderr := runConch(t, "config", "check", "f.toml")
 	var places []string
-	for _, found := range regexp.MustCompile(`(warning: )?f\.toml:(\d+): ([a-z-]+)`).FindAllStringSubmatch(stderr, -1) {
-		places = append(places, fmt.Sprintf(", %s%s in line %s", found[1], found[3], found[2]))
+	for _, found := range regexp.MustCompile(`(warning: )?f\.toml: ([a-z-]+)`).FindAllStringSubmatch(stderr, -1) {
+		if key := found[2]; keys[key] != "" || (key == "peer" && keys["peers"] != "") {
+			places = append(places, ", "+found[1]+key)
+		}
 	}
 	slices.Sort(places)
 	return fmt.Sprintf("exit %d%s", code, strings.Join(slices.Compact(places), ""))
