@@ -150,7 +150,7 @@ func TestMetricsOfAFailedAndPausedJob(t *testing.T) {
 		now := float64(time.Now().Unix())
 		for range 2 {
 			err := kind.Mutex(t, peer, "export").Do(t.Context(), func(context.Context, conch.Token) error { return exitCode(2) },
-				conch.Schedule("@daily", ""), conch.WithLabel("deploy@web2 (process 7, export)"))
+				conch.Schedule("@daily", ""), conch.WithAttempts(2), conch.WithLabel("deploy@web2 (process 7, export)"))
 			if !errors.Is(err, exitCode(2)) {
 				t.Fatal(err)
 			}

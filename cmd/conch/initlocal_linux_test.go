@@ -12,7 +12,7 @@ func TestLocalClusterOnALaptop(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
 	laptop := newNetwork(t, 1).web(1)
-	const job = "conch lock report --every 1000h -- "
+	const job = "conch lock report --every 1000h --program report -- "
 	peer := laptop.peer("init --local")
 	laptop.says(exit.OK, "conch note set x kept; "+job+"echo it runs", "it runs")
 	laptop.says(exit.OK, "conch status", "exclude only this machine's programs")
