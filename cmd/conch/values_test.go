@@ -58,7 +58,11 @@ func TestEveryFlagReadsAlike(t *testing.T) {
 				try("010", "8", "warning: --"+f.Name+" 010 means 8")
 				try("many", "", `--`+f.Name+` "many": write a whole number`)
 			case "string":
-				try("", "", "warning: --"+f.Name+" is empty")
+				// An empty flag that names the peer is an error when the command runs: see TestEmptySettingSelectsNoPeer.
+				namesPeer := cmd.Flag("addr") != nil && (f.Name == "addr" || f.Name == "credential-file")
+				if !namesPeer {
+					try("", "", "warning: --"+f.Name+" is empty")
+				}
 			case "stringArray", "stringSlice":
 				try("", "", "warning: --"+f.Name+" has an empty value")
 			}
