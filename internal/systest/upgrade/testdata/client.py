@@ -21,7 +21,8 @@ def main(action, name, key=None):
     with conch.Conch() as client:
         try:
             with client.lock(name, **options) as hold:
-                print(hold.note().decode() if action == "note" else hold.token, flush=True)
+                answer = hold.note().decode() if action == "note" else hold.token
+                print(answer, flush=True)
                 sys.stdin.read()
                 hold.check()
         except conch.Done:
