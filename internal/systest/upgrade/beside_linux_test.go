@@ -19,7 +19,6 @@ import (
 
 	"github.com/conchlock/conch"
 	conchclient "github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/testkit/child"
@@ -154,7 +153,7 @@ func checkRestore(t *testing.T, r *release, m *machine) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	m.release.run(t, m.env(), "backup", backup)
 	r.run(t, m.env(), "restore", backup)
-	exits(t, client{release: r}.do(t, m.env(), job, pausedJob, "after the restore"), exit.NotAcquired)
+	exits(t, client{release: r}.do(t, m.env(), job, pausedJob, "after the restore"), exitNotAcquired)
 }
 
 // checkCredential creates, uses and revokes a limited credential. The previous release refuses --via
@@ -164,13 +163,13 @@ func checkCredential(t *testing.T, r *release, m *machine) {
 	env := []string{"CONCH_CREDENTIAL_FILE=" + write(t, credential), "CONCH_ADDR=" + m.serve}
 	c := client{release: r}
 	c.do(t, env, hold, "bill-1").Finish()
-	exits(t, c.do(t, env, hold, "payroll"), exit.Denied)
+	exits(t, c.do(t, env, hold, "payroll"), exitDenied)
 
 	revoked := ask[view.Revoked](t, r, m.env(), "invite", "--revoke", "billing")
 	if revoked.Version == 0 || revoked.CAExposed {
 		t.Errorf("the revocation is %+v, want a version and no exposed CA", revoked)
 	}
-	exits(t, c.do(t, env, hold, "bill-1"), exit.Denied)
+	exits(t, c.do(t, env, hold, "bill-1"), exitDenied)
 }
 
 // checkJoin lets a machine join the marked cluster. A previous member refuses it unless it sets reserves.

@@ -128,6 +128,12 @@ func tokenOf(t *testing.T, p *child.Process) uint64 {
 	return token
 }
 
+// These exit codes are the same in both releases.
+const (
+	exitNotAcquired = 73
+	exitDenied      = 77
+)
+
 // exits ends the input of a process, and expects an exit code.
 func exits(t *testing.T, p *child.Process, code int) {
 	t.Helper()

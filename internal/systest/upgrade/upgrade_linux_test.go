@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
@@ -204,7 +203,7 @@ func (u *upgrade) checkClient(t *testing.T, c client, m *machine) {
 	}
 
 	for _, name := range append([]string{u.held[0].name}, u.detached...) {
-		exits(t, c.do(t, env, try, name), exit.NotAcquired)
+		exits(t, c.do(t, env, try, name), exitNotAcquired)
 	}
 
 	reader := c.do(t, env, readNote, notedLock)
@@ -214,7 +213,7 @@ func (u *upgrade) checkClient(t *testing.T, c client, m *machine) {
 	}
 
 	// A previous peer runs a paused job unless the client sets pausable, or a limit of attempts.
-	exits(t, c.do(t, env, job, pausedJob, "during the pause"), exit.NotAcquired)
+	exits(t, c.do(t, env, job, pausedJob, "during the pause"), exitNotAcquired)
 
 	key := fmt.Sprintf("run %d", len(u.keys))
 	c.do(t, env, limited, busyJob, key).Finish()
