@@ -31,7 +31,7 @@ func TestOtherUsersAreNoOperators(t *testing.T) {
 		for _, c := range calls {
 			r.rules.Store(nil)
 			got, kept := r.as(user, c.call, c.body).Body.String(), r.refusals()
-			if !strings.Contains(got, "permission_denied") || !strings.Contains(got, "use sudo") {
+			if !strings.Contains(got, "permission_denied") || !strings.Contains(got, "use sudo") || !strings.Contains(got, "--addr") {
 				t.Errorf("%s by another user: %s", c.call, got)
 			}
 			if len(kept) != 1 || kept[0].Who != user.String() || kept[0].What != c.right {
