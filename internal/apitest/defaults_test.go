@@ -125,11 +125,27 @@ func TestErrorTextStaysInTheProgram(t *testing.T) {
 			secret, "the run was told to stop: context canceled", 3,
 		},
 		"Fail before an error": {
-			func(c call) error { return errors.Join(c.hold.Fail(c.hold.Context(), errors.New("no invoices")), secret) },
+			func(c call) error {
+				return errors.Join(c.hold.Fail(c.hold.Context(), errors.New("no invoices")), secret)
+			},
 			secret, "no invoices", 0,
 		},
 		"Fail alone": {
 			func(c call) error { return c.hold.Fail(c.hold.Context(), errors.New("no invoices")) },
+			nil, "no invoices", 0,
+		},
+		"a Fail that stores nothing": {
+			func(c call) error { return failInVain(c.hold) },
+			nil, "no invoices", 0,
+		},
+		"Complete after Fail": {
+			func(c call) error {
+				return errors.Join(c.hold.Fail(c.hold.Context(), errors.New("no invoices")), completeInVain(c.hold))
+			},
+			nil, "no invoices", 0,
+		},
+		"Complete after a Fail that stores nothing": {
+			func(c call) error { return errors.Join(failInVain(c.hold), completeInVain(c.hold)) },
 			nil, "no invoices", 0,
 		},
 	} {
@@ -155,4 +171,24 @@ func TestErrorTextStaysInTheProgram(t *testing.T) {
 			})
 		})
 	}
+}
+
+// failInVain calls Fail with a context that has ended, and returns an error unless that call fails.
+func failInVain(h *conch.Hold) error {
+	ended, cancel := context.WithCancel(h.Context())
+	cancel()
+	err := h.Fail(ended, errors.New("no invoices"))
+	if err == nil {
+		return errors.New("the failure is stored although the context has ended")
+	}
+	return nil
+}
+
+// completeInVain calls Complete, and returns an error unless that call fails.
+func completeInVain(h *conch.Hold) error {
+	err := h.Complete(h.Context())
+	if err == nil {
+		return errors.New("a failed run is completed")
+	}
+	return nil
 }
