@@ -12,7 +12,7 @@ import (
 )
 
 // Cron starts this program on every machine at 03:00, and one of them makes the report. If that fails,
-// the others get ErrNoAttempts. The lease lets the run survive an outage.
+// the others get ErrNoAttempts. In a cluster from conch init, the lease lets the run survive an outage.
 func Example() {
 	ctx := context.Background()
 	locks, err := client.Dial(ctx, client.Config{})
