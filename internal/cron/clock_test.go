@@ -205,7 +205,7 @@ func (s *site) runAhead(job string, lastMinute int) {
 	s.must(nil, cmdjob.Edit(s.t.Context(), s.cluster.Peer("c").Mutex(job), func(record *memo.Memo) {
 		for minute := range lastMinute + 1 {
 			at := s.epoch.Add(time.Duration(minute) * time.Minute)
-			s.must(nil, record.Complete(memo.Start{Run: memo.Run{Key: schedule.At(at).Key(), By: "app@a", At: at}}, 0, at))
+			s.must(nil, record.Complete(memo.Run{Key: schedule.At(at).Key(), By: "app@a", At: at}, 0, at))
 		}
 	}))
 }

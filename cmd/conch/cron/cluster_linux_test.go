@@ -217,7 +217,7 @@ func (m *machine) fillHistory(job string) {
 		for i := range memo.MaxRuns {
 			at := time.Now().Add(time.Duration(i-memo.MaxRuns) * time.Minute)
 			run := memo.Run{Key: schedule.At(at).Key(), At: at, By: "shop@web1 (process 4711, sh)", Program: "conch cron shop"}
-			m.must(record.Complete(memo.Start{Run: run}, algo.Token(1), at))
+			m.must(record.Complete(run, algo.Token(1), at))
 		}
 	}))
 }

@@ -51,8 +51,8 @@ func TestConfigCheck(t *testing.T) {
 		{"no name", "peer = [\"a=127.0.0.1:1\"]\n", "", "F: name is missing: write the name of this peer, as in name = \"a\""},
 		{"no peers", "name = \"a\"\n", "", "F: the peers are missing: run conch init or conch join first, or write [peers] and then one peer per line, as in a = \"10.0.0.1:7400\""},
 		{"all at once",
-			"nmae = \"a\"\nttl = \"1ms\"\nvoters = \"a\"\ndrift = 1.5\ntrace = \"yes\"\n[peers]\na = \"127.0.0.1\"\nB = 7\n[tls]\nkey = 1\n", "--name a",
-			"F: nmae: there is no such key; did you mean name?\n" +
+			"namme = \"a\"\nttl = \"1ms\"\nvoters = \"a\"\ndrift = 1.5\ntrace = \"yes\"\n[peers]\na = \"127.0.0.1\"\nB = 7\n[tls]\nkey = 1\n", "--name a",
+			"F: namme: there is no such key; did you mean name?\n" +
 				"F: ttl: 1ms is too short, the minimum is 100ms\n" +
 				"F: voters: write a list of strings, as in [\"a\", \"b\"]\n" +
 				"F: drift: write a whole number, without quotes\n" +

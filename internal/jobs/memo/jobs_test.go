@@ -56,7 +56,7 @@ func (l *lock) begin(key, program string) memo.Verdict {
 func (l *lock) do(key string) memo.Verdict {
 	v := l.begin(key, "report")
 	if v.Done == "" {
-		l.must(l.Complete(memo.Start{Run: memo.Run{Key: key}}, l.token, l.now.Add(time.Second)))
+		l.must(l.Complete(memo.Run{Key: key}, l.token, l.now.Add(time.Second)))
 	}
 	return v
 }
@@ -190,7 +190,7 @@ func TestRoom(t *testing.T) {
 		if i%10 == 9 {
 			l.must(l.Fail(l.token, end, -1, long))
 		} else {
-			l.must(l.Complete(memo.Start{Run: memo.Run{Key: next, By: long}}, l.token, end))
+			l.must(l.Complete(memo.Run{Key: next, By: long}, l.token, end))
 		}
 		if l.size() > reserved {
 			t.Fatalf("run %d has reserved %d bytes, and needs %d", i, reserved, l.size())

@@ -38,7 +38,7 @@ func (l *lock) start(s period.Schedule, at time.Time) (string, memo.Verdict) {
 func (l *lock) run(s period.Schedule, at time.Time) memo.Verdict {
 	key, v := l.start(s, at)
 	if v.Done == "" {
-		l.must(l.Complete(memo.Start{Run: memo.Run{Key: key}}, l.token, l.ClusterTime(at)))
+		l.must(l.Complete(memo.Run{Key: key}, l.token, l.ClusterTime(at)))
 	}
 	return v
 }

@@ -24,7 +24,7 @@ func TestSummaryAgreesWithMemo(t *testing.T) {
 		case end == 1:
 			err = m.Fail(token, at, 3, "no")
 		default:
-			err = m.Complete(Start{Run: Run{Key: key}}, token, at)
+			err = m.Complete(Run{Key: key}, token, at)
 		}
 		encoded, failed := m.Encode()
 		if err != nil || failed != nil {

@@ -37,7 +37,7 @@ func TestReserve(t *testing.T) {
 		run := func(h *node.Hold) error {
 			keys++
 			return h.Remember(t.Context(), func(m *memo.Memo) error {
-				return m.Complete(memo.Start{Run: memo.Run{Key: fmt.Sprint(keys), At: time.Now()}}, h.Token(), time.Now())
+				return m.Complete(memo.Run{Key: fmt.Sprint(keys), At: time.Now()}, h.Token(), time.Now())
 			})
 		}
 		note := func(h *node.Hold) error { keys++; return setNote(h, strings.Repeat("n", keys)) }

@@ -105,7 +105,7 @@ func (j job) record() *memo.Memo {
 		if result == 'f' {
 			must(m, m.Fail(token, at.Add(took/3), 3, "exit code 3"))
 		} else {
-			must(m, m.Complete(memo.Start{Run: run}, token, at.Add(took)))
+			must(m, m.Complete(run, token, at.Add(took)))
 		}
 	}
 	return m
