@@ -243,3 +243,26 @@ client.close()
     other.lock(name, SOON).release()
     with pytest.raises(conch.NotAcquired):
         other.lock(name + "-stuck", 0)
+
+
+@pytest.mark.parametrize("lease", [None, 300])
+@pytest.mark.parametrize(
+    ("ending", "warnings"),
+    [
+        ("stack.enter_context(hold); client.close()", 1),
+        ("stack.enter_context(hold); atexit.register(client.close)", 1),
+        ("suspended = generator(); next(suspended); client.close()", 1),
+        ("stack.enter_context(hold); client.close(); stack.close()", 0),
+    ],
+    ids=["stack", "atexit", "generator", "ended"],
+)
+def test_the_exit_warns_of_an_open_block(local, name, lease, ending, warnings):
+    code = f"""
+import atexit, contextlib
+stack, hold = contextlib.ExitStack(), client.lock(name, lease={lease})
+def generator():
+    with hold: yield
+{ending}
+"""
+    said = output(start() + code, local.addr["a"], name)
+    assert said.count(f"lock {name!r}: the process exits, but a with block") == warnings
