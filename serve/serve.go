@@ -112,6 +112,9 @@ func (p *Peer) AdminURL() string {
 
 // Close stops serving, and then closes the peer as [conch.Peer.Close] does. It first waits until clients
 // have released their locks or have a ticket to move them, for at most the TTL and a few seconds.
+//
+// After [conch.ErrStillRunning], the socket and the ports of Config are closed, and only the peer runs on.
+// Call Close again to wait for it. That call returns only the peer's result, so log the first error, too.
 func (p *Peer) Close() error {
 	err := p.close()
 	isRepeated := p.closed.Swap(true)
