@@ -64,6 +64,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // Names of attributes.
@@ -183,19 +184,19 @@ func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, token conch.
 
 // DoHold is like Do, but passes the hold to f. See [conch.Mutex.DoHold].
 func (m *Mutex) DoHold(ctx context.Context, f func(ctx context.Context, hold *Hold) error, options ...conch.Option) error {
+	sealed := env.Open(m.mutex)
+	defer sealed.Work(m.mutex).Keep()()
 	hold, err := m.Lock(ctx, options...)
 	if err != nil {
 		return err
 	}
-	unlocked := false
-	defer func() {
-		if !unlocked { // f panicked
-			hold.Unlock()
-		}
-	}()
-	err = hold.Run(ctx, func(ctx context.Context) error { return f(ctx, hold) })
-	unlocked = true
-	return errors.Join(err, hold.Unlock())
+
+	var ran, unlocked error
+	defer func() { hold.endSpan(unlocked) }() // The lock is unlocked even if f panics.
+	ran, unlocked = sealed.Do(trace.ContextWithSpan(ctx, hold.span), hold.Hold, func(ctx context.Context, _ *conch.Hold) error {
+		return f(ctx, hold)
+	})
+	return errors.Join(ran, unlocked)
 }
 
 // Hold is a [conch.Hold] whose span ends with Unlock. If Unlock is never called, the
@@ -221,12 +222,18 @@ func (h *Hold) Run(ctx context.Context, f func(ctx context.Context) error) error
 // Unlock is like [conch.Hold.Unlock], and ends the span.
 func (h *Hold) Unlock() error {
 	err := h.Hold.Unlock()
+	h.endSpan(err)
+	return err
+}
+
+// endSpan ends the span of a hold whose Unlock has returned err.
+func (h *Hold) endSpan(err error) {
 	switch {
 	case errors.Is(err, conch.ErrUnlocked):
-		return err
+		return
 	case h.watched == nil:
 		h.span.End()
-		return err
+		return
 	}
 	<-h.watched
 	h.span.SetAttributes(holdKey.Float64(time.Since(h.since).Seconds()))
@@ -238,7 +245,6 @@ func (h *Hold) Unlock() error {
 		what = "lost"
 	}
 	end(h.span, what, err)
-	return err
 }
 
 // watch notes in the span, when it happens, that the holder is asked to give way, and that
