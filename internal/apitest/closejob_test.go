@@ -92,6 +92,7 @@ func TestCloseDuringTheStartOfAJob(t *testing.T) {
 	}
 }
 
+// A program may have begun its job between Lock and Run, so the attempt stays used.
 func TestCloseRefusesTheRunOfAJob(t *testing.T) {
 	for name, hasRun := range map[string]bool{"first": false, "second": true} {
 		t.Run(name, func(t *testing.T) {
@@ -106,10 +107,8 @@ func TestCloseRefusesTheRunOfAJob(t *testing.T) {
 					return nil
 				}
 
-				var want error
 				end := c.stuck()
 				if hasRun {
-					want = conch.ErrNoAttempts
 					wantClosed(t, "the first Run", hold.Run(t.Context(), refused))
 				} else {
 					_ = refused(t.Context())
@@ -117,8 +116,8 @@ func TestCloseRefusesTheRunOfAJob(t *testing.T) {
 				wantClosed(t, "Unlock", hold.Unlock())
 				wantClosed(t, "Do", end())
 
-				if err := c.rivalRuns("job"); !errors.Is(err, want) {
-					t.Errorf("the rival: %v, want %v", err, want)
+				if err := c.rivalRuns("job"); !errors.Is(err, conch.ErrNoAttempts) {
+					t.Errorf("the rival: %v, want ErrNoAttempts", err)
 				}
 			})
 		})

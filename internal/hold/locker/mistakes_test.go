@@ -17,7 +17,7 @@ func TestMistakes(t *testing.T) {
 		{"a function begins during Close", "CloseEndsAllWaits", "Work.Enter", "err != nil", "err != nil && false"},
 		{"a job that Close has stopped counts as done", "CloseLeavesAJob", "../../../Hold.finish", "h.mutex.work.Bind(ctx)", "context.WithCancel(ctx)"},
 		{"Close does not wait for a job to give its attempt back", "CloseDuringTheStart", "Work.Keep", "return w.Leave", "w.Leave()\n\treturn func() {}"},
-		{"a job that has run gets its attempt back", "CloseRefusesTheRun", "../../../Hold.Run", "others == 0", "others >= 0"},
+		{"a job that may have run gets its attempt back", "CloseRefusesTheRun", "../../../Hold.Run", "return cmp.Or(publicCause(h.inner.Err()), err)", "h.undoBegin()\nreturn err"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "1m", "../../apitest")
 	}
