@@ -64,7 +64,6 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/sys/env"
 )
 
 // Names of attributes.
@@ -122,35 +121,64 @@ func (m *Mutex) TryLock(ctx context.Context, options ...conch.Option) (*Hold, er
 
 // lock gets the lock, and leaves open the span in which it is held.
 func (m *Mutex) lock(ctx context.Context, get func(context.Context, ...conch.Option) (*conch.Hold, error), options []conch.Option) (*Hold, error) {
-	ctx, span := m.tracer.Start(ctx, "conch.lock", m.named)
-	var own []conch.Option // before the caller's, so that his count
-	if sc := span.SpanContext(); sc.IsValid() && sc.IsSampled() {
-		own = append(own, conch.WithTrace(traceparent(ctx)))
-	}
-	if !span.IsRecording() {
-		hold, err := get(ctx, append(own, options...)...)
-		if err != nil {
-			span.End()
-			return nil, err
-		}
-		return &Hold{Hold: hold, span: span}, nil
-	}
-	_, wait := m.tracer.Start(ctx, "conch.wait", m.named)
-	var seen holders
-	hold, err := get(ctx, append(append(own, conch.WithProgress(seen.see)), options...)...)
+	ctx, r := m.request(ctx, options)
+	hold, err := get(ctx, r.options...)
 	if err != nil {
-		seen.describe(wait, 0)
-		what := outcome(ctx, err)
-		end(wait, what, err)
-		end(span, what, err)
+		r.failed(ctx, err)
 		return nil, err
 	}
-	seen.describe(wait, uint64(hold.Token()))
-	end(wait, "entered", nil)
-	span.SetAttributes(tokenKey.Int64(int64(hold.Token())))
-	h := &Hold{Hold: hold, span: span, since: time.Now(), watched: make(chan struct{})}
+	return r.entered(hold), nil
+}
+
+// A request is a call that waits for the lock.
+type request struct {
+	span    trace.Span
+	wait    trace.Span // nil unless span is recording
+	seen    holders
+	options []conch.Option
+}
+
+// request starts the spans of a call. The context carries the one in which the lock is going to be held.
+func (m *Mutex) request(ctx context.Context, options []conch.Option) (context.Context, *request) {
+	ctx, span := m.tracer.Start(ctx, "conch.lock", m.named)
+	r := &request{span: span}
+	if sc := span.SpanContext(); sc.IsValid() && sc.IsSampled() {
+		r.options = append(r.options, conch.WithTrace(traceparent(ctx)))
+	}
+	if span.IsRecording() {
+		_, r.wait = m.tracer.Start(ctx, "conch.wait", m.named)
+		r.options = append(r.options, conch.WithProgress(r.seen.see))
+	}
+
+	r.options = append(r.options, options...) // The caller's options come last, so that they count.
+	return ctx, r
+}
+
+// failed ends the spans of a call that did not get the lock.
+func (r *request) failed(ctx context.Context, err error) {
+	if r.wait == nil {
+		r.span.End()
+		return
+	}
+
+	r.seen.describe(r.wait, 0)
+	what := outcome(ctx, err)
+	end(r.wait, what, err)
+	end(r.span, what, err)
+}
+
+// entered ends the span of the wait, and leaves the other one to the hold.
+func (r *request) entered(hold *conch.Hold) *Hold {
+	if r.wait == nil {
+		return &Hold{Hold: hold, span: r.span}
+	}
+
+	r.seen.describe(r.wait, uint64(hold.Token()))
+	end(r.wait, "entered", nil)
+	r.span.SetAttributes(tokenKey.Int64(int64(hold.Token())))
+	h := &Hold{Hold: hold, span: r.span, since: time.Now(), watched: make(chan struct{})}
 	go h.watch()
-	return h, nil
+	return h
 }
 
 // outcome says in a word how a call went that did not get the lock.
@@ -184,19 +212,22 @@ func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, token conch.
 
 // DoHold is like Do, but passes the hold to f. See [conch.Mutex.DoHold].
 func (m *Mutex) DoHold(ctx context.Context, f func(ctx context.Context, hold *Hold) error, options ...conch.Option) error {
-	sealed := env.Open(m.mutex)
-	defer sealed.Work(m.mutex).Keep()()
-	hold, err := m.Lock(ctx, options...)
-	if err != nil {
-		return err
-	}
+	ctx, r := m.request(ctx, options)
+	var hold *Hold
+	defer func() { // The lock is unlocked by now, even if f has panicked.
+		if hold != nil {
+			hold.endSpan(hold.loss())
+		}
+	}()
 
-	var ran, unlocked error
-	defer func() { hold.endSpan(unlocked) }() // The lock is unlocked even if f panics.
-	ran, unlocked = sealed.Do(trace.ContextWithSpan(ctx, hold.span), hold.Hold, func(ctx context.Context, _ *conch.Hold) error {
+	err := m.mutex.DoHold(ctx, func(ctx context.Context, inner *conch.Hold) error {
+		hold = r.entered(inner)
 		return f(ctx, hold)
-	})
-	return errors.Join(ran, unlocked)
+	}, r.options...)
+	if hold == nil {
+		r.failed(ctx, err)
+	}
+	return err
 }
 
 // Hold is a [conch.Hold] whose span ends with Unlock. If Unlock is never called, the
@@ -263,7 +294,15 @@ func (h *Hold) watch() {
 	default:
 	}
 	<-ctx.Done()
-	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
+	if cause := h.loss(); cause != nil {
 		h.span.AddEvent("lost", trace.WithAttributes(lostKey.String(cause.Error())))
 	}
+}
+
+// loss returns why a hold has ended, or nil if it was unlocked.
+func (h *Hold) loss() error {
+	if cause := context.Cause(h.Hold.Context()); !errors.Is(cause, context.Canceled) {
+		return cause
+	}
+	return nil
 }
