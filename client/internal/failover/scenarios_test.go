@@ -137,6 +137,7 @@ func (s *sim) start(peers []*simPeer, grace Time) {
 // leaveOverloaded lets the client's peer refuse requests. The client must stay while it holds a lock,
 // and leave when it holds none. A waiting request only delays that.
 func (s *sim) leaveOverloaded(peers []*simPeer) {
+	s.steady = true // A late renewal would be another reason to leave.
 	s.start(peers, 0)
 	full := s.sessions[s.current].peer
 	refuse := func() {
