@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.opentelemetry.io/otel/codes"
+
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/internal/sys/env"
@@ -19,7 +21,7 @@ func TestCloseDuringAJob(t *testing.T) {
 		const hop = 10 * time.Millisecond
 		cluster := conchtest.New(t, 3)
 		env.Open(cluster).Delay(hop, hop)
-		provider, _ := recorded()
+		provider, spans := recorded()
 		work := func(context.Context, conch.Token) error { return nil }
 
 		for after := hop / 2; after < 15*hop; after += hop {
@@ -33,6 +35,9 @@ func TestCloseDuringAJob(t *testing.T) {
 			var want error
 			if err == nil {
 				want = conch.ErrDone
+				if ended := spans.Ended(); ended[len(ended)-1].Status().Code == codes.Error {
+					t.Errorf("Close after %s: Do returned nil, but its span has an error", after)
+				}
 			}
 			if next := cluster.Peer("b").Mutex(lock).Do(t.Context(), work, conch.Once("1")); !errors.Is(next, want) {
 				t.Errorf("Close after %s: Do returned %v, and the next call %v", after, err, next)

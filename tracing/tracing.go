@@ -214,8 +214,12 @@ func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, token conch.
 func (m *Mutex) DoHold(ctx context.Context, f func(ctx context.Context, hold *Hold) error, options ...conch.Option) error {
 	ctx, r := m.request(ctx, options)
 	var hold *Hold
+	succeeded := false
 	defer func() { // The lock is unlocked by now, even if f has panicked.
-		if hold != nil {
+		switch {
+		case succeeded: // A Close that begins after f has returned is no loss.
+			hold.endSpan(nil)
+		case hold != nil:
 			hold.endSpan(hold.loss())
 		}
 	}()
@@ -227,6 +231,7 @@ func (m *Mutex) DoHold(ctx context.Context, f func(ctx context.Context, hold *Ho
 	if hold == nil {
 		r.failed(ctx, err)
 	}
+	succeeded = err == nil
 	return err
 }
 
