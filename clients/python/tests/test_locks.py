@@ -86,7 +86,7 @@ def test_close_ends_holds_and_waits(cluster, connect, other, name, background, e
     hold = client.lock(name)
     waiter = background(client.lock, name)
     cluster.await_waiters(name, 1)
-    background(client.close).result(LONG)
+    background(client.close).result(SOON)
     with pytest.raises(conch.Lost, match="closed"):
         hold.check()
     with pytest.raises(conch.Lost):
