@@ -148,3 +148,21 @@ func TestPaperMemo(t *testing.T) {
 		})
 	}
 }
+
+// An owner that has not confirmed a memo leaves that to the next one.
+func TestKeepsAMemoUnconfirmed(t *testing.T) {
+	a, memo := newAlone("a", "b", "c"), relay.Recall{Kind: relay.Newest, Memo: algo.Memo{Number: 5, Text: "x"}}
+	a.step(algo.Input{Kind: algo.Acquire, Lock: "lock"})
+	a.receive("b", relay.Token{Term: first(1, "b"), Number: 10, Ceiling: 1 << 20, Lease: relay.Lease{Asked: a.now, Length: ttl}, Memo: &memo})
+	a.receive("c", relay.Request{Stamp: first(9, "c")})
+
+	for _, m := range a.step(algo.Input{Kind: algo.Release, Lock: "lock"}) {
+		if token, ok := m.(relay.Token); ok {
+			if token.Memo == nil || *token.Memo != memo {
+				t.Errorf("the token has the memo %+v, want %+v", token.Memo, memo)
+			}
+			return
+		}
+	}
+	t.Error("the token was not passed on")
+}
