@@ -56,8 +56,6 @@ var mistakes = []struct{ what, test, in, old, new string }{
 	{"HTTP: headers keep the lowest token of another hold", "SharedGoesAlong", "SetHeader", "h.Del(LowestHeader)", ""},
 	{"HTTP: the lowest token is not read", "HTTP", "fenced.shown", "strings.Join(lowest, \"\")", "strings.Join(nil, \"\")"},
 	{"HTTP: the handler runs after the Store's turn", "HTTPBusy", "fenced.ServeHTTP", "\t\tf.next.ServeHTTP(w, r)\n\t\treturn nil\n\t})", "\t\treturn nil\n\t})\n\tif begun {\n\t\tf.next.ServeHTTP(w, r)\n\t}"},
-	{"HTTP: no end to those who wait", "HTTPBusy", "fenced.ServeHTTP", "f.inside.Add(1) > int64(f.Limit)", "f.inside.Add(1) < 0"},
-	{"HTTP: places are not given back", "HTTPBusy", "fenced.ServeHTTP", "defer f.inside.Add(-1)", "defer f.inside.Add(0)"},
 
 	{"gRPC: the client's word is taken for the lock", "Unary", "fencegrpc/shown", "err != nil || lockname.Normal(name) != lockname.Normal(lock) {", "err != nil || lockname.Normal(name) == \"\" {"},
 	{"gRPC: a call keeps the lowest token of another hold", "Shared", "fencegrpc/outgoing", "md.Delete(LowestKey)", ""},

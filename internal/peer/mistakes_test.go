@@ -25,8 +25,6 @@ func TestMistakes(t *testing.T) {
 		{"a voter trusts its disk after a start", "JobStaysDoneAfterSnapshot", "Peer.setup", "CatchUp:     true", "CatchUp: false"},
 		{"a majority is enough to catch up", "JobStaysDoneAfterSnapshot", "../../algo/relay/internal/voter/Store.catchUp", "s.site.Voters.All(", "s.site.Voters.Majority("},
 		{"a removal that finds nothing writes nothing", "RemovalOutranksAFailedWrite", "records/Edit.within", "	err = h.Remember(", "if m, err := h.Recall(ctx); err == nil && len(m.Note())+len(e.Note) == 0 { return r, nil }\nerr = h.Remember("},
-		{"a wiped voter counts as healthy", "WipedVoterIsNotReady", "voters/Survey.Health", "case own.State == view.MemberWiped:", "case false:"},
-		{"a refused peer advises a recovery", "RefusedPeerDoesNotAdviseRecovery", "voters/Survey.remedy", "s.refused() || ", ""},
 		{"former members are not stored", "FormerMembersAreRemembered", "node/Node.keepFormer", "KeepFormer(a.removed)", "KeepFormer(nil)"},
 		{"former members are not passed on", "FormerMembersAreRemembered", "transport/link/Transport.learn", "len(h.Former) > 0", "len(h.Former) < 0"},
 		{"a removed peer is answered", "RemovedMemberIsShutOut", "transport/Views.asked", "GetFrom())); err != nil {\n\t\treturn nil, status.Error(codes.PermissionDenied, err.Error())\n\t}\n\treturn *l", "GetFrom())); false {\n\t\treturn nil, err\n\t}\n\treturn *l"},

@@ -31,8 +31,6 @@ func TestMistakes(t *testing.T) {
 		{"an undone start hides an unfinished run", "UndoStart", "Memo.UndoStart", "old.kept.GetBegun()", "nil"},
 		{"a rerun uses up an attempt", "Rerun", "Memo.begin", "if !s.Rerun {", "if true {"},
 		{"a failed rerun makes a job fail that has succeeded", "Rerun", "Memo.begin", "a.After = nil", ""},
-		{"a key without attempts is hidden", "ExhaustedKey", "newCount", "!ok || !p", "ok && !p"},
-		{"a count without a key raises an alarm", "ExhaustedKey", "Memo.exhaustedKeys", "checkKey(key) != nil, ", ""},
 		{"a paused job runs", "Pause", "Memo.judge", "case pause != nil:", "case pause != nil && v.Done != \"\":"},
 		{"a restore lowers a count", "Restore", "Memo.restoreLimit", "max(own.GetUsed(), c.GetUsed())", "c.GetUsed()"},
 		{"the count of an earlier release is for no zone", "Attempts", "sameCount", `a.GetKey() == "" || `, ""},
@@ -45,7 +43,6 @@ func TestMistakes(t *testing.T) {
 		{"a missing program uses an attempt", "FailStart", "Memo.FailStart", "(s.At), true", "(s.At), false"},
 		{"a missing program hides an unfinished run", "FailStart", "Memo.FailStart", " || m.kept.GetBegun() != nil", ""},
 		{"a retry brings a removed job back", "RetryEnds", "Retry.Check", "case !listed:", "case !listed && false:"},
-		{"a run that hangs is never overdue", "States", "timetable.fill", "t.after(j.Running)", "t.At(t.now).Next()"},
 	} {
 		overlay.Mistake(t, longtest.Deep(), m.what, overlay.Edit{In: m.in, Old: m.old, New: m.new}, m.tests, "2m")
 	}

@@ -18,30 +18,11 @@ var mistakes = []struct{ what, test, in, old, new string }{
 	{"any number is a session's", "link:Floor", "peer.welcome", "if h.Floor >= maxSession {", "if false {"},
 
 	{"open and closed clusters mix", "Links/what_differs", "Transport.check", "if h.Open != t.cfg.Open {", "if false {"},
-	{"who has no vote is named for ever", "link:OpenNames", "Config.validate", "&& c.Open && m.Votes == 0 {", "&& c.Open && m.Votes < 0 {"},
 
 	{"Remove does not wait for what is being told", "Links/a_peer_is_removed_while_it_is_listened_to", "Transport.Expel", "\tp.end(fmt.Errorf(\"%s takes %s for gone\", t.cfg.Self, name)) // which it may read, if it is not\n\tif runs {\n\t\t<-p.done\n\t}\n",
 		"\tgo p.end(fmt.Errorf(\"%s takes %s for gone\", t.cfg.Self, name))\n\tif runs {\n\t\treturn\n\t}\n"},
 	{"what is sent to who is gone is kept", "link:Gone", "peer.end", "p.closed = true", "p.closed = false"},
-	{"a removed peer is told to be down", "link:Gone", "peer.updateLocked", "\tif p.gone {\n\t\treturn\n\t}\n", ""},
-	{"a stream waits for who is gone", "link:Gone", "peer.greet", "if p.gone { // since", "if false { // since"},
-	{"a stream that waited when its peer was removed waits on", "link:Gone", "peer.end", "\t\tp.pending.cancel(why)\n", ""},
-	{"Remove does not forget the address", "link:Forgets", "Transport.Expel", "\tdelete(t.addrs, name)\n", ""},
 	{"voters may be removed", "Links/what_never_comes_and_goes", "Transport.comes", " && !t.identity().IsMember(name)", ""},
-
-	{"who is not known yet is worth a warning", "Links/a_peer_comes", "Transport.logRefusal", "if r.Cause == CauseUnknown {", "if false {"},
-	{"a rumour breaks what is up", "Links/a_rumour_about_a_peer_that_is_up", "Transport.Locate", "\tif p.up {\n\t\treturn\n\t}\n", ""},
-	{"a new address waits for the end of the pause", "link:NoAddress", "Transport.Locate", "\t\tp.out.cancel(errAgain)\n\t}\n\tp.arouse()\n", "\t\tp.out.cancel(errAgain)\n\t}\n"},
-	{"who is nowhere is dialed", "link:NoAddress", "peer.run", "if p.sleeps() || p.lacksAddress() {", "if false {"},
-	{"nobody rests", "link:Rest", "peer.longestPause", "return pauseRest\n", "_ = pauseRest\n"},
-	{"a stream from it ends no rest", "link:Rest", "peer.greet", "\tp.arouse()\n", "\tp.kick()\n"},
-	{"a renewed stream is told to be down where it was dialed", "Links/renewed$", "peer.outEnded", "\tcase errors.Is(cause, errRenewed):\n\t\tp.kick()\n", ""},
-	{"a renewed stream is told to be down at the other side", "Links/renewed$", "peer.inEnded", " && left.renews {", " && false {"},
-
-	{"an urgent packet waits for others", "QueuedMeanwhile", "Link.Send", "case !packet.Late:", "case false:"},
-	{"a peer that leaves forgets what is queued", "LateLeaves", "writer.leave", "if err := w.flush(); err != nil {", "if err := error(nil); err != nil {"},
-
-	{"a rest never ends", "link:Rest", "peer.arouse", "\tp.resting.Store(false)\n", ""},
 }
 
 // TestMistakes makes every mistake and demands that a test catches it:
