@@ -1,0 +1,55 @@
+const patience = 4000;
+const retry = 1000;
+export class Stream {
+    address;
+    take;
+    lost;
+    connection = new AbortController();
+    closed = false;
+    timer;
+    constructor(address, take, lost) {
+        this.address = address;
+        this.take = take;
+        this.lost = lost;
+        void this.connect();
+    }
+    close() {
+        this.closed = true;
+        clearTimeout(this.timer);
+        this.connection.abort();
+    }
+    async connect() {
+        this.connection = new AbortController();
+        this.expectMore();
+        const response = await fetch(this.address, { signal: this.connection.signal, cache: "no-store" }).catch(() => undefined);
+        if (response?.ok && response.body) {
+            await this.read(response.body.pipeThrough(new TextDecoderStream()).getReader()).catch(reportError);
+        }
+        if (this.closed) {
+            return;
+        }
+        this.connection.abort();
+        clearTimeout(this.timer);
+        this.timer = setTimeout(() => void this.connect(), retry);
+        this.lost();
+    }
+    async read(reader) {
+        let rest = "";
+        for (;;) {
+            const chunk = await reader.read().catch(() => undefined);
+            if (!chunk || chunk.done || this.closed) {
+                return;
+            }
+            this.expectMore();
+            const lines = (rest + chunk.value).split("\n");
+            rest = lines.pop() ?? "";
+            for (const line of lines.filter((l) => l.startsWith("data: "))) {
+                this.take(line.slice("data: ".length));
+            }
+        }
+    }
+    expectMore() {
+        clearTimeout(this.timer);
+        this.timer = setTimeout(() => this.connection.abort(), patience);
+    }
+}

@@ -1,0 +1,61 @@
+const patience = 4000; // milliseconds without a byte after which a connection is dead. The server sends a beat each second.
+const retry = 1000; // milliseconds before the next connection
+
+// Stream reads server-sent events, and connects again if the connection breaks or falls silent.
+// EventSource cannot do that: it does not show whether a long event is still arriving on a slow link.
+export class Stream {
+  private connection = new AbortController();
+  private closed = false;
+  private timer?: number; // gives up the connection, or begins the next one
+
+  // Take is called with the data of each event, and lost after each connection that has failed.
+  constructor(private readonly address: string, private readonly take: (data: string) => void, private readonly lost: () => void) {
+    void this.connect();
+  }
+
+  close(): void {
+    this.closed = true;
+    clearTimeout(this.timer);
+    this.connection.abort();
+  }
+
+  private async connect(): Promise<void> {
+    this.connection = new AbortController();
+    this.expectMore();
+    const response = await fetch(this.address, { signal: this.connection.signal, cache: "no-store" }).catch((): undefined => undefined);
+    if (response?.ok && response.body) {
+      await this.read(response.body.pipeThrough(new TextDecoderStream()).getReader()).catch(reportError);
+    }
+    if (this.closed) {
+      return;
+    }
+
+    this.connection.abort();
+    clearTimeout(this.timer);
+    this.timer = setTimeout((): void => void this.connect(), retry);
+    this.lost();
+  }
+
+  // read passes on events until the connection ends.
+  private async read(reader: ReadableStreamDefaultReader<string>): Promise<void> {
+    let rest = "";
+    for (;;) {
+      const chunk = await reader.read().catch((): undefined => undefined);
+      if (!chunk || chunk.done || this.closed) {
+        return;
+      }
+      this.expectMore();
+
+      const lines = (rest + chunk.value).split("\n");
+      rest = lines.pop() ?? "";
+      for (const line of lines.filter((l: string): boolean => l.startsWith("data: "))) {
+        this.take(line.slice("data: ".length));
+      }
+    }
+  }
+
+  private expectMore(): void {
+    clearTimeout(this.timer);
+    this.timer = setTimeout((): void => this.connection.abort(), patience);
+  }
+}
