@@ -157,8 +157,9 @@ func (s *snapshot) checkStay(p observed, h holder.Stay) error {
 	return nil
 }
 
-// checkSealed checks that a voter lists a sharer only if the candidate that counts its vote knows that
-// sharer, too. Otherwise the voter would let it stay beside the winner (rule 31).
+// checkSealed checks that no voter has added a sharer to its list behind the back of a candidate that
+// counts its vote. The candidate would enter without waiting for that sharer, while the voter gives the
+// sharer more time (rule 31).
 func (s *snapshot) checkSealed(p observed, number algo.Token, deadline algo.Instant) error {
 	if deadline <= p.now {
 		return nil

@@ -26,7 +26,15 @@
 //   - An owner admits a sharer when it takes a number for a caller at another peer.
 //   - A carried hold has a ticket. A move takes it from one carrier to the next.
 //   - To let a hold go is to stop renewing it and to tell nobody, since it may go on elsewhere.
+//   - A sharer is out when nobody has to wait for it any more. Either its hold is known to have
+//     ended, or its lease has run out and a majority of the voters refuses it more time.
 //   - A peer vouches for a sharer when it says that this hold of its own has ended.
+//   - The doubt of a lock is the highest number of a sharer that this peer has let go. The peer keeps
+//     no list for each lock, so it vouches for no sharer up to that number. Only FAREWELL has a list.
+//   - A ticket is void when its hold was unlocked or ended by force. A voter's record of a ticket is
+//     its stub.
+//   - A vote is sealed until its term is first renewed. Meanwhile the voter gives no time to sharers
+//     of earlier terms that it does not know.
 //   - In a roll call, an owner asks the sharers whether they are still inside.
 //   - A member stands for a hold in a bundle, which renews many holds at once.
 //

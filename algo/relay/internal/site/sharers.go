@@ -48,7 +48,7 @@ func (l Sharers) Find(number algo.Token) *Sharer {
 }
 
 // Put adds a sharer, or extends its time and notes the peer that has it now. Denials from
-// before an extension are void.
+// before an extension no longer count.
 func (l *Sharers) Put(s algo.Sharer) {
 	i, found := l.search(s.Number)
 	if !found {
@@ -117,8 +117,8 @@ type departed struct {
 	until algo.Instant // It is kept at least until then, when its sharers have no time left.
 }
 
-// NoteFarewell remembers that the sharers of a peer are out. That keeps them off the lists that are
-// still on their way (rule 54).
+// NoteFarewell remembers a FAREWELL for HasDeparted. An older message that is still on its way may
+// name the sender's sharers, and Merge must not list them again (rule 54).
 func (s *Site) NoteFarewell(from int, m msg.Farewell) {
 	kept := slices.DeleteFunc(slices.Clone(s.departed), func(d departed) bool { return d.until <= s.Now })
 	s.departed = append(kept, departed{s.LifeOf(from), m, s.Now.Add(2 * s.Longest())})
@@ -131,7 +131,7 @@ func (l *Lock) HasDeparted(peer algo.PeerName, incarnation algo.Incarnation, num
 	})
 }
 
-// RemoveDeparted removes the sharers that a FAREWELL has called out, and reports whether there
+// RemoveDeparted removes the sharers that a FAREWELL says are out, and reports whether there
 // were any.
 func (l *Sharers) RemoveDeparted(at *Lock) bool {
 	before := len(*l)

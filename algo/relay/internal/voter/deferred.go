@@ -8,16 +8,18 @@ import (
 	"github.com/conchlock/conch/algo/relay/internal/site"
 )
 
-// deferredStay is a STAY with a ticket that the vote shuts out. The voter keeps it until the vote is
-// renewed or has ended. The carrier would ask again only after TTL/6, and a program that moves can
-// neither go on nor unlock before it has an answer (rule 31).
+// deferredStay is the STAY of a sharer with a ticket, which the voter cannot grant while its vote is
+// sealed. Such a sharer may be moving, and its program can neither go on nor unlock before it has an
+// answer. Its carrier would ask again only after TTL/6, so the voter keeps the question, and answers
+// as soon as it can (rule 31).
 type deferredStay struct {
 	sender msg.Life
 	got    algo.Instant
 	stay   msg.Stay
 }
 
-// deferStay keeps a STAY, in place of any earlier one for that sharer.
+// deferStay keeps a STAY, in place of any earlier one for that sharer. If the list is full, the STAY
+// is dropped, and its sender has to ask again.
 func (v *Voter) deferStay(from int, m msg.Stay) {
 	v.deferred = slices.DeleteFunc(v.deferred, func(d deferredStay) bool { return d.stay.Number == m.Number })
 	if len(v.deferred) < site.MaxInside {
@@ -25,7 +27,8 @@ func (v *Voter) deferStay(from int, m msg.Stay) {
 	}
 }
 
-// receiveDeferred handles the deferred STAYs as if they arrived now, once the vote shuts nobody out.
+// receiveDeferred handles the deferred STAYs as if they arrived now, once the vote has been renewed
+// or has ended.
 func (v *Voter) receiveDeferred() {
 	sealed := !v.vote.term.IsZero() && !v.vote.renewed
 	if len(v.deferred) == 0 || sealed {
@@ -35,15 +38,20 @@ func (v *Voter) receiveDeferred() {
 	list := v.deferred
 	v.deferred = nil
 	for _, d := range list {
-		// The ledger would name the sender's present incarnation, which would then vouch for the sharer.
+		// The sender has restarted or left. The ledger would list the sharer with the new incarnation,
+		// which does not know it. That would say that the sharer is out, while it may be inside.
 		from := v.site.Index(d.sender.Peer)
 		samePeer := from >= 0 && v.site.LifeOf(from) == d.sender
-
-		// A live carrier has asked again by now. The hold of a dead one must not get a new TTL.
-		recent := v.site.Now.Sub(d.got) <= v.site.Retry()
-
-		if samePeer && recent {
-			v.receiveStay(from, d.stay)
+		if !samePeer {
+			continue
 		}
+
+		// A carrier that is alive would have asked again by now. The hold of a dead one must not get
+		// another TTL, for which others would have to wait.
+		if v.site.Now.Sub(d.got) > v.site.Retry() {
+			continue
+		}
+
+		v.receiveStay(from, d.stay)
 	}
 }

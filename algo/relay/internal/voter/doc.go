@@ -15,7 +15,15 @@
 //   - The floor is a number on disk that is at least every ceiling that the peer has confirmed.
 //   - A voter abstains after a crash: it grants nothing until its forgotten promises have expired.
 //   - The ledger lists the sharers that the voter lets stay.
+//   - A sharer is out when nobody has to wait for it any more. A voter calls a sharer out when it
+//     tells an owner that the sharer has no time left here, and promises to give it no more.
+//   - A vote is sealed from its VOTE until the first RENEW of its term. The candidate relies on the
+//     list of sharers in that VOTE, so the voter shuts out sharers that the list lacks: it gives
+//     them no time, unless they have entered in that same term.
 //   - A stub is the voter's record of a ticket: its latest move, and whether it is void.
+//   - A ticket is void when its hold was unlocked or ended by force. Nobody can renew or resume it.
+//     It is revoked, too, if the end was forced. The program may then still be inside.
+//   - The store has doubts if former voters may have memos that no present voter has.
 //   - The line is the peer with the token, followed by the waiting requests in the order of stamps.
 //   - A voter is blank while its disk may lack memos that it once had, or should have.
 //

@@ -77,14 +77,16 @@ func (v View) Stub(t algo.Ticket) (algo.Stub, bool) {
 	return algo.Stub{}, false
 }
 
-// Unlocked reports whether the voter has heard that the program of a hold with a ticket is out. After a
-// forced end, the program may still be inside.
+// Unlocked reports whether the voter has seen the unlock of the hold with that number. It sees only
+// those of holds that have tickets.
 func (v View) Unlocked(number algo.Token) bool {
 	stubs := &v.of.stubs
 	for _, stub := range stubs.list[stubs.first(number):] {
 		if stub.Number != number {
 			break
 		}
+
+		// An unlock makes a ticket void. So does a forced end, but then the program may still be inside.
 		if stub.Void && !stub.Revoked {
 			return true
 		}
