@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/conchlock/conch/fence"
 )
 
 var goBlock = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
@@ -35,6 +37,9 @@ func TestDocsCode(t *testing.T) {
 		if !strings.Contains(examples.String(), "\n"+plain(b[1])) {
 			t.Errorf("docs/fence.md has code that is in no example:\n%s", b[1])
 		}
+	}
+	if !strings.Contains(string(page), "```sql\n"+fence.Schema+"\n```") {
+		t.Error("docs/fence.md does not have fence.Schema")
 	}
 	if len(blocks) < 5 {
 		t.Errorf("docs/fence.md has %d pieces of code", len(blocks))
