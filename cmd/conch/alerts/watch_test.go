@@ -12,6 +12,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/health/problems"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/internal/testkit/longtest"
@@ -118,7 +119,7 @@ func TestAttemptsDelayTheMessage(t *testing.T) {
 			s.round("abc", "")
 		}
 		s.runJob(holdkind.Plain, errJob, conch.Once("2"), conch.WithAttempts(3))
-		time.Sleep(retryTime)
+		time.Sleep(problems.RetryTime)
 		s.once("abc", newFailure+seen)
 	})
 }

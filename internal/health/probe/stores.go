@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/view"
 )
 
@@ -29,7 +29,7 @@ func Stores(ctx context.Context, peer Viewer, s *view.Status) error {
 	}
 
 	_, err := call(ctx, peer, "", unannounced, timeLimit(s), func(v *view.View) { AddStores(&s.Health, v) })
-	if !errors.Is(err, client.ErrTooMany) {
+	if !errors.Is(err, fault.ErrTooMany) {
 		return err
 	}
 

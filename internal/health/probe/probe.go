@@ -15,7 +15,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/text/age"
 	"github.com/conchlock/conch/internal/text/lockname"
 	"github.com/conchlock/conch/view"
@@ -44,7 +44,7 @@ func Voters(ctx context.Context, peer Watcher, s *view.Status) error {
 	limit := timeLimit(s)
 	mute, err := call(ctx, peer, lockname.Probe, otherVoters(s), limit, func(*view.View) {})
 	switch {
-	case errors.Is(err, client.ErrTooMany): // Other watches keep the connections open, so the probe would make none.
+	case errors.Is(err, fault.ErrTooMany): // Other watches keep the connections open, so the probe would make none.
 		return nil
 	case err != nil:
 		return err
