@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -19,9 +20,25 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
+// openGateState starts the timers of the reservations on this peer's disk. A clean stop saves them
+// after the node's promises, which matter more.
+func (p *Peer) openGateState(setup algo.Setup, kept State, logger *slog.Logger) {
+	p.GateState = gate.NewState(setup, p.Env.Clock, kept.Timers())
+
+	p.release = append(p.release, func() error {
+		if !p.stoppedCleanly() {
+			return nil
+		}
+		if err := kept.KeepTimers(p.GateState.TimeLeft()); err != nil {
+			logger.Warn("cannot save the time left of reserved locks, so they may be freed late", "error", err)
+		}
+		return nil
+	})
+}
+
 // openGate lets callers reach the node.
 func (p *Peer) openGate() {
-	p.gate, p.agent = gate.New(p.Node, p.Records), reserved.NewAgent(p, p.Env.Clock, p.label)
+	p.gate, p.agent = gate.New(p.Node, p.GateState, p.Records), reserved.NewAgent(p, p.Env.Clock, p.label)
 	p.work = locker.NewWork()
 	p.Board = audited{p.board, p.audit, p.Records}
 	p.watching.Go(func() {

@@ -37,7 +37,7 @@ func TestWaitersShareTheirQuestions(t *testing.T) {
 		c.lock(c.at("a"), conch.WithLease(time.Hour))
 		b := env.Open(c.Peer("b"))
 		voters := &countedVoters{Voters: b.Records, delay: 500 * time.Millisecond}
-		g := gate.New(b.Node, voters)
+		g := gate.New(b.Node, b.GateState, voters)
 		for i := range 60 {
 			go func() { _, _ = g.Acquire(c.t.Context(), "x", beginAs(fmt.Sprint("owner-", i))) }()
 			pass(67 * time.Millisecond)
@@ -58,7 +58,7 @@ func TestShortWaitForLongLeaseAsksNothing(t *testing.T) {
 		b := env.Open(c.Peer("b"))
 		for owner, asks := range map[string]bool{reservation.LeasePrefix + "new": false, "pipeline": true} {
 			voters := &countedVoters{Voters: b.Records}
-			_, err := gate.New(b.Node, voters).Acquire(c.within(900*time.Millisecond), "x", beginAs(owner))
+			_, err := gate.New(b.Node, b.GateState, voters).Acquire(c.within(900*time.Millisecond), "x", beginAs(owner))
 			c.want(err, context.DeadlineExceeded)
 			if n := voters.questions.Load(); (n > 0) != asks {
 				c.t.Errorf("the waiter %s has asked %d times", owner, n)
@@ -79,7 +79,7 @@ func TestRepeatedBeginOfLongLeaseSkipsTheLine(t *testing.T) {
 func TestAnswerFromBeforeACallIsNotShared(t *testing.T) {
 	run(t, func(c cluster) {
 		b := env.Open(c.Peer("b"))
-		g := gate.New(b.Node, b.Records)
+		g := gate.New(b.Node, b.GateState, b.Records)
 		owner := c.at("a").Reservation("former")
 		c.want(owner.Acquire(c.within(time.Minute), time.Hour), nil)
 		c.rival(c.at("d")) // A spare learns of the release only at its next poll.

@@ -30,7 +30,7 @@ func TestRefusedCallerCausesNoVisitAfterTheRelease(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(c cluster) {
 				release, d := reserve(c), env.Open(c.Peer("d"))
-				g := gate.New(d.Node, &countedVoters{Voters: d.Records, delay: time.Second})
+				g := gate.New(d.Node, d.GateState, &countedVoters{Voters: d.Records, delay: time.Second})
 				go g.Expire()
 				for range 2 {
 					_, err := g.Acquire(c.soon(), "x", locker.Request{Try: true})
@@ -54,7 +54,7 @@ func TestVoterDoesNotAskAboutANonceThatItTimes(t *testing.T) {
 		for name, want := range map[string]int64{"b": 0, "d": 1} {
 			p := env.Open(c.Peer(name))
 			voters := &countedVoters{Voters: p.Records}
-			g := gate.New(p.Node, voters)
+			g := gate.New(p.Node, p.GateState, voters)
 			go g.Expire()
 			_, err := g.Acquire(c.soon(), "x", locker.Request{Try: true})
 			c.want(err, reservation.ErrReserved)

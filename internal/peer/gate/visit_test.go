@@ -96,7 +96,7 @@ func TestOneClientLeavesRoomForOthers(t *testing.T) {
 		const limit, kept = 3 * quota.Few, quota.Few
 		spare := env.Open(c.Peer("d"))
 		c.want(spare.AllowReservations(c.soon(), "x", 0, false), nil)
-		g := gate.New(spare.Node, spare.Records).Limited(quota.Limit{Max: limit, Kept: kept})
+		g := gate.New(spare.Node, spare.GateState, spare.Records).Limited(quota.Limit{Max: limit, Kept: kept})
 		begin := func(client string, i int) (*node.Hold, error) {
 			claim := reservation.Claim{Purpose: reservation.ToBegin, Selector: build, Client: client}
 			return g.Acquire(c.soon(), fmt.Sprint(client, i), locker.Request{Claim: claim})

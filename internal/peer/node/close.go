@@ -38,7 +38,6 @@ func (n *Node) Close() error {
 	err := n.cfg.Transport.Close()
 	n.mu.Lock()
 	if n.failure == nil {
-		n.keepTimers() // The promises were saved first, because they matter more.
 		n.record(trace.Event{Kind: trace.Stop})
 	}
 	n.unlock()

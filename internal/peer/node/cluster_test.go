@@ -11,7 +11,6 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
-	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/peer/transport/link"
 	"github.com/conchlock/conch/internal/peer/transport/memory"
@@ -186,8 +185,6 @@ func (d *disk) Store(list []algo.LockMemo) error {
 	}
 	return nil
 }
-
-func (d *disk) KeepTimers(reservation.TimeLeft) error { return nil }
 
 func (d *disk) Keep(promises []algo.Promise, now algo.Instant, _ bool) error {
 	d.mu.Lock()

@@ -17,8 +17,8 @@
 //   - A hold is carried if it has a ticket, with which its program may resume it at another peer.
 //   - To let a carried hold go is to stop renewing it, without freeing its lock.
 //   - A hold is hidden while package gate checks whether its lock is reserved. A visit is a hold that
-//     stays hidden, and only reads or writes a reservation. A parked caller waits at the gate, and is
-//     known here only so that views can list it.
+//     stays hidden, and only reads or writes a reservation. A parked caller waits at the gate, which
+//     keeps it. The node asks the [Gate] for such callers, so that views can list them.
 //   - A memo is what a lock remembers: its note, its job's record and its reservation. A voter is
 //     blank while it may lack memos.
 //   - The ceiling is a Lamport time on disk that the clock has not passed. The floor is a number on
@@ -64,8 +64,8 @@
 //	shared locks and tries       shares.go, tries.go
 //	holds that move              carried.go, resume.go
 //	memos and their disk         memo.go, records.go, store.go, probe.go
-//	reservations                 visit.go, parked.go, expiry.go
+//	reservations                 visit.go, gate.go
 //	peers and configurations     members.go, agreement.go, adopt.go
 //	a clean stop                 close.go
-//	what views and status show   lockstate.go, status.go, lapsing.go
+//	what views and status show   lockstate.go, listed.go, status.go, lapsing.go
 package node

@@ -79,7 +79,9 @@ func (n *Node) tone(e *trace.Event) {
 		e.Hidden = true
 	case !n.agreement.config.Reserves():
 	case e.Message != nil, e.Kind == trace.Note && e.Token == 0:
-		e.Quiet = n.visited[e.Lock] && (!n.votes(n.self) || n.locks[e.Lock] != nil) || n.expiry.timers.Of(e.Lock) != nil
+		visitedHere := n.visited[e.Lock] && (!n.votes(n.self) || n.locks[e.Lock] != nil)
+		_, _, reserved := n.cfg.Gate.Timer(e.Lock)
+		e.Quiet = visitedHere || reserved
 	case e.Hidden:
 		if n.visited == nil || len(n.visited) >= maxVisited {
 			n.visited = make(map[string]bool)

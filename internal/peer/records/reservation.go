@@ -31,7 +31,7 @@ func (c *Cluster) Reservation(ctx context.Context, lock string) (*reservation.Re
 func (c *Cluster) Reservations(ctx context.Context, client string) (reservation.Usage, error) {
 	voters, _ := c.Node.Voters()
 	if slices.Contains(voters, c.Self) {
-		return c.Node.Reservations(client), nil
+		return c.Usage(client), nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, pageTime, errSlow)
 	defer cancel()
@@ -107,5 +107,5 @@ func (l Local) Reserve(ctx context.Context, lock string, token algo.Token, chang
 
 // Reservations implements Store.
 func (l Local) Reservations(_ context.Context, client string) (reservation.Usage, error) {
-	return l.Node.Reservations(client), nil
+	return l.Usage(client), nil
 }

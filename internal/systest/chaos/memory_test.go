@@ -17,7 +17,6 @@ import (
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/jobs/memo"
-	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/peer/node"
 	"github.com/conchlock/conch/internal/peer/transport/memory"
 	"github.com/conchlock/conch/internal/rpc/fault"
@@ -128,8 +127,6 @@ func (h *home) load() (list []algo.LockMemo) {
 
 // Keep keeps nothing: here every end is a crash.
 func (h *home) Keep([]algo.Promise, algo.Instant, bool) error { return nil }
-
-func (h *home) KeepTimers(reservation.TimeLeft) error { return nil }
 
 // start starts a peer's next incarnation, and a client of it.
 func (v *village) start(i int, random *rand.Rand) {
