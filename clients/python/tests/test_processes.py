@@ -34,6 +34,30 @@ with client.lock(sys.argv[2]) as hold:
     assert lines == ["child: 0.0 True", "no note", "its own lock", "status: 0", "held"]
 
 
+def test_a_forked_child_collects_no_task_of_its_parent():
+    code = """
+import asyncio, gc, os, threading
+from conch._thread import _loop
+waiting, parent = threading.Event(), os.getpid()
+async def work():
+    try:
+        waiting.set()
+        await asyncio.get_running_loop().create_future()
+    finally:
+        if os.getpid() != parent: print("cleanup in the child")
+gc.disable()
+_loop._Errand(work, None).submit(lambda task: None)  # As in a child, no caller refers to it.
+waiting.wait()
+_loop.run(lambda: asyncio.sleep(0))
+if os.fork() == 0:
+    gc.collect()
+    os._exit(0)
+print("status:", os.wait()[1])
+os._exit(0)
+"""
+    assert output(code) == "status: 0\n"
+
+
 def test_the_default_label_names_the_process(cluster, name):
     code = """
 import conch, getpass, os, socket, sys

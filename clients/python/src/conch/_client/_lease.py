@@ -85,13 +85,17 @@ class Lease:
 
     def left(self) -> float:
         """Return the seconds until the lease ends, or 0 if it has ended."""
-        now = _clock.now()
-        left = self.deadline - self._margin - now
         if self.is_inherited():
             self.end("it belongs to the process that this one was forked from")
-        elif left <= 0:
+        if self._causes:
+            return 0.0
+
+        now = _clock.now()
+        left = self.deadline - self._margin - now
+        if left <= 0:
             self.end(EXPIRED)
-        return 0.0 if self._causes else left
+            return 0.0
+        return left
 
     def cause(self) -> str | None:
         """Return why the lease has ended, or None if it runs."""

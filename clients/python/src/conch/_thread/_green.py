@@ -37,12 +37,14 @@ Begin = Callable[[Callable[[T], None]], None]
 
 def _gevent() -> Any:
     """Return gevent if it has patched the standard library, and otherwise None."""
-    return sys.modules["gevent"] if _lookup("gevent.monkey", "saved") else None
+    monkey = sys.modules.get("gevent.monkey")
+    return sys.modules["gevent"] if getattr(monkey, "saved", None) else None
 
 
 def _eventlet() -> Any:
     """Return eventlet if it has patched the standard library, and otherwise None."""
-    return sys.modules["eventlet"] if _lookup("eventlet.patcher", "already_patched") else None
+    patcher = sys.modules.get("eventlet.patcher")
+    return sys.modules["eventlet"] if getattr(patcher, "already_patched", None) else None
 
 
 def is_patched() -> bool:
@@ -58,10 +60,6 @@ def _has_green_threads() -> bool:
     return bool(eventlet and eventlet.patcher.is_monkey_patched("thread"))
 
 
-def _lookup(module: str, name: str) -> object:
-    return getattr(sys.modules.get(module), name, None)
-
-
 def original(module: str, name: str) -> Any:
     """Return an unpatched function or class of the standard library."""
     if gevent := _gevent():
@@ -69,6 +67,11 @@ def original(module: str, name: str) -> Any:
     if eventlet := _eventlet():
         return getattr(eventlet.patcher.original(module), name)
     return getattr(sys.modules.get(module) or importlib.import_module(module), name)
+
+
+# These are written in C, so no patch can change them, whether it comes before or after the import.
+thread_id: Callable[[], int] = original("_thread", "get_ident")
+_SimpleQueue = original("queue", "SimpleQueue")
 
 
 def start_thread(work: Callable[[], object], name: str) -> None:
@@ -170,7 +173,7 @@ def wait_for(begin: Begin[T]) -> T:
         gevent = _gevent()
         return _wait_in_gevent(gevent, begin) if gevent else _wait_in_eventlet(_eventlet(), begin)
     # Unlike Event and Future, this queue has no mutex that an interrupt could leave locked.
-    results = original("queue", "SimpleQueue")()
+    results = _SimpleQueue()
     begin(results.put)
     result: T = results.get()
     return result
