@@ -22,6 +22,7 @@ func TestParse(t *testing.T) {
 		{"comments, blanks, tabs, no last newline", "# peers\n\n a\t10.0.0.1:7400 # first\nb   [::1]:7400", "a=10.0.0.1:7400 b=[::1]:7400"},
 		{"carriage returns and a byte order mark", "\ufeffa 127.0.0.1:1\r\nb host.example:2\r\n", "a=127.0.0.1:1 b=host.example:2"},
 		{"name twice", "a 127.0.0.1:1\nb 127.0.0.1:2\na 127.0.0.1:3\n", "peers.txt:3: peer a is named twice, first in line 1"},
+		{"a host's name twice", "localhost 127.0.0.1:1\nlocalhost 127.0.0.1:2\n", "peers.txt:2: peer localhost is named twice"},
 		{"address twice", "a 127.0.0.1:1\nb 127.0.0.1:1\n", "peers.txt:2: peers a and b have the same address"},
 		{"no port", "a 127.0.0.1\n", `peers.txt:1: peer a: address "127.0.0.1": write HOST:PORT`},
 		{"zone", "a [fe80::1%eth0]:7400", "a=[fe80::1%eth0]:7400"},
@@ -46,6 +47,30 @@ func TestParse(t *testing.T) {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
+	}
+}
+
+// The error has the corrected line, and that line is accepted.
+func TestOtherForms(t *testing.T) {
+	for line, want := range map[string]string{
+		"localhost:8080":         "peer2 localhost:8080",
+		"[::1]:8080 # mine":      "peer2 [::1]:8080",
+		"127.0.0.1,8080":         "peer2 127.0.0.1:8080",
+		"lab7, 8080\r":           "peer2 lab7:8080",
+		"127.0.0.1 8080":         "peer2 127.0.0.1:8080",
+		"localhost\t8080":        "peer2 localhost:8080",
+		"1 localhost 8080":       "1 localhost:8080",
+		"Node1 ::1 8080":         "node1 [::1]:8080",
+		"1,10.0.0.1,8080":        "1 10.0.0.1:8080",
+		"alice=example.org:8080": "alice example.org:8080",
+	} {
+		_, err := discovery.Parse("peers.txt", []byte("first 127.0.0.1:1\n"+line+"\n"))
+		if got := render(nil, err); !strings.HasPrefix(got, "peers.txt:2: ") || !strings.HasSuffix(got, `as in "`+want+`"`) {
+			t.Errorf("%q: got %q, want the line %q", line, got, want)
+		}
+		if _, err := discovery.Parse("peers.txt", []byte(want)); err != nil {
+			t.Error(err)
+		}
 	}
 }
 

@@ -59,7 +59,7 @@ func Parse(name string, text []byte) (Peers, error) {
 			err = check(peer, addr, used)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", name, n, err)
+			return nil, fmt.Errorf("%s:%d: %w", name, n, cmp.Or(otherForm(string(line), n), err))
 		}
 		peers[peer], lines[peer] = addr, n
 	}
@@ -87,6 +87,38 @@ func parseLine(line []byte) (name, addr string, err error) {
 	default:
 		return "", "", cmp.Or(misread(fields[0], ""), fmt.Errorf("%q: write NAME HOST:PORT", strings.TrimSpace(text)))
 	}
+}
+
+// otherForm returns an error with the corrected line, if line number n names a peer in another common
+// form, such as HOST:PORT, HOST,PORT or NAME HOST PORT. Otherwise it returns nil.
+func otherForm(line string, n int) error {
+	text, _, _ := strings.Cut(line, "#")
+	text = strings.TrimSpace(text)
+	words := strings.Fields(strings.NewReplacer(",", " ", "=", " ").Replace(text))
+
+	if len(words) == 2 && !strings.ContainsAny(text, ",=") {
+		beginsWithHost := words[0] == "localhost" || strings.ContainsAny(words[0], ".:")
+		if !beginsWithHost || strings.Contains(words[1], ":") {
+			return nil // It has the right form, and another fault.
+		}
+	}
+
+	// A host and a port become one word, and a missing name is made up.
+	if last := len(words) - 1; last > 0 && !strings.Contains(words[last], ":") {
+		words = append(words[:last-1], net.JoinHostPort(strings.Trim(words[last-1], "[]"), words[last]))
+	}
+	if len(words) == 1 {
+		words = []string{fmt.Sprint("peer", n), words[0]}
+	}
+	if len(words) != 2 {
+		return nil
+	}
+
+	name, addr := strings.ToLower(words[0]), words[1]
+	if check(name, addr, map[string]string{}) != nil {
+		return nil
+	}
+	return fmt.Errorf("%q: write NAME HOST:PORT, as in \"%s %s\"", text, name, addr)
 }
 
 // misread says what is wrong with a line that is written as in another kind of file, nil
