@@ -16,7 +16,7 @@ var maekawaMistakes = []mistake{
 	{
 		what: "no INQUIRE",
 		in:   "maekawa/Machine.stepRequest",
-		old:  "	m.send(m.lock.Peer, Inquire{m.lock}, algo.Reason{Text: whyInquires, About: m.lock})\n",
+		old:  "	m.send(m.lock.Peer, Inquire{m.lock}, whyInquires.Reason(m.lock, stamp))\n",
 		new:  "",
 		also: oneSided, // it is a deadlock
 		by:   "explorer random scenario paper",
@@ -24,7 +24,7 @@ var maekawaMistakes = []mistake{
 	{
 		what: "no FAILED to a request that comes behind an older one",
 		in:   "maekawa/Machine.stepRequest",
-		old:  "		m.send(from, Failed{stamp}, algo.Reason{Text: whyYounger, About: oldest})\n",
+		old:  "		m.send(from, Failed{stamp}, whyYounger.Reason(oldest, stamp))\n",
 		new:  "",
 		also: oneSided, // it is a deadlock
 		by:   "explorer random scenario paper",
@@ -32,7 +32,7 @@ var maekawaMistakes = []mistake{
 	{
 		what: "no FAILED to a request that is overtaken while it waits (Sanders)",
 		in:   "maekawa/Machine.tellFirst",
-		old:  "	m.send(first.stamp.Peer, Failed{first.stamp}, algo.Reason{Text: whyOvertaken, About: older})\n",
+		old:  "	m.send(first.stamp.Peer, Failed{first.stamp}, whyOvertaken.Reason(older, first.stamp))\n",
 		new:  "	_ = older\n",
 		also: oneSided, // it is a deadlock; the explorer that finds it is among the tests of the paper
 		by:   "random scenario paper",

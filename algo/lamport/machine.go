@@ -182,7 +182,7 @@ func (m *Machine) maybeEnter(now algo.Time, out []algo.Output) []algo.Output {
 		return out
 	}
 	if i := slices.IndexFunc(m.queue, m.older); i >= 0 {
-		why := algo.Reason{Text: whyNotFirst, About: m.queue[i]}
+		why := whyNotFirst.Reason(m.queue[i], m.own)
 		return append(out, algo.Output{Kind: algo.Note, To: m.peers[i], Why: why})
 	}
 	m.phase = inside

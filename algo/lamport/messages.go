@@ -51,7 +51,9 @@ var (
 	whyEnters    = algo.Reason{Text: "its request is the first, and it has heard from everybody since"}
 )
 
-const (
-	whyNotFirst = "has heard from everybody, and waits: request % is older"
-	whyEarlier  = "does not count this ack: it is no later than its own request %"
-)
+var whyNotFirst = algo.Ranking{
+	ByTime: "has heard from everybody, and waits: request % is older",
+	ByName: "has heard from everybody, and waits: the times are equal, and the name decides for request %",
+}
+
+const whyEarlier = "does not count this ack: it is no later than its own request %"

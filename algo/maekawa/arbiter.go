@@ -37,7 +37,7 @@ func (m *Machine) stepRequest(from algo.PeerName, stamp algo.Stamp) {
 	}
 	if oldest.Compare(stamp) < 0 {
 		m.enqueue(waiter{stamp: stamp, told: true})
-		m.send(from, Failed{stamp}, algo.Reason{Text: whyYounger, About: oldest})
+		m.send(from, Failed{stamp}, whyYounger.Reason(oldest, stamp))
 		return
 	}
 	m.tellFirst(stamp)
@@ -47,7 +47,7 @@ func (m *Machine) stepRequest(from algo.PeerName, stamp algo.Stamp) {
 		return
 	}
 	m.inquired = true
-	m.send(m.lock.Peer, Inquire{m.lock}, algo.Reason{Text: whyInquires, About: m.lock})
+	m.send(m.lock.Peer, Inquire{m.lock}, whyInquires.Reason(m.lock, stamp))
 }
 
 // tellFirst tells the first of those that wait that it is no more the first, if
@@ -59,7 +59,7 @@ func (m *Machine) tellFirst(older algo.Stamp) {
 	}
 	first := &m.queue[0]
 	first.told = true
-	m.send(first.stamp.Peer, Failed{first.stamp}, algo.Reason{Text: whyOvertaken, About: older})
+	m.send(first.stamp.Peer, Failed{first.stamp}, whyOvertaken.Reason(older, first.stamp))
 }
 
 // stepRelinquish takes a lock back, lets its request wait, and locks itself for the

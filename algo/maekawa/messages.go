@@ -75,9 +75,21 @@ var (
 )
 
 const (
-	whyLocks     = "is locked for % now"
-	whyYounger   = "lets it wait: % is older"
-	whyOvertaken = "lets it wait: the still older % has come"
-	whyInquires  = "asks for its lock for % back: an older request has come"
-	whyInquired  = "lets it wait: it has asked for its lock for % back already"
+	whyLocks    = "is locked for % now"
+	whyInquired = "lets it wait: it has asked for its lock for % back already"
+)
+
+var (
+	whyYounger = algo.Ranking{
+		ByTime: "lets it wait: % is older",
+		ByName: "lets it wait: the times are equal, and the name decides for %",
+	}
+	whyOvertaken = algo.Ranking{
+		ByTime: "lets it wait: the still older % has come",
+		ByName: "lets it wait: % has come with an equal time, and the name decides for it",
+	}
+	whyInquires = algo.Ranking{
+		ByTime: "asks for its lock for % back: an older request has come",
+		ByName: "asks for its lock for % back: the times are equal, and the name decides for the new request",
+	}
 )

@@ -137,9 +137,9 @@ func (m *Machine) stepRequest(from int, req Request, out []algo.Output) []algo.O
 		return append(out, algo.Output{Kind: algo.Note, To: m.peers[from], Why: whyInside})
 	case m.phase == waiting && m.own.Compare(req.Stamp) < 0:
 		m.owed[from] = req.Stamp
-		return append(out, algo.Output{Kind: algo.Note, To: m.peers[from], Why: algo.Reason{Text: whyOlder, About: m.own}})
+		return append(out, algo.Output{Kind: algo.Note, To: m.peers[from], Why: whyOlder.Reason(m.own, req.Stamp)})
 	case m.phase == waiting:
-		why = algo.Reason{Text: whyYounger, About: m.own}
+		why = whyYounger.Reason(m.own, req.Stamp)
 	}
 	return append(out, algo.Output{Kind: algo.Send, To: m.peers[from], Message: Reply(req), Why: why})
 }

@@ -35,7 +35,13 @@ var (
 	whyEnters       = algo.Reason{Text: "every peer has replied"}
 )
 
-const (
-	whyOlder   = "holds back its reply: its own request % is older"
-	whyYounger = "its own request % is younger"
+var (
+	whyOlder = algo.Ranking{
+		ByTime: "holds back its reply: its own request % is older",
+		ByName: "holds back its reply: the times are equal, and the name decides for its own request %",
+	}
+	whyYounger = algo.Ranking{
+		ByTime: "its own request % is younger",
+		ByName: "the times are equal, and the name decides against its own request %",
+	}
 )
