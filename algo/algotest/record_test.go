@@ -33,6 +33,11 @@ func TestRecordings(t *testing.T) {
 	if err := overlay.Check(mistake{also: unchecked}.edits()[1:]); err != nil {
 		t.Errorf("no run could be recorded: %v", err)
 	}
+	for _, r := range rules {
+		if err := overlay.Check(mistake{also: r.words}.edits()[1:]); err != nil {
+			t.Errorf("%s could not be recorded: %v", r.id, err)
+		}
+	}
 	if rewrite {
 		recordAll(t)
 	}
@@ -97,7 +102,7 @@ func (r rule) record(t *testing.T, file string) {
 		t.Fatalf("there is no mistake %q", r.what)
 	}
 	m := everyMistake()[i]
-	m.also = slices.Concat(m.also, unchecked)
+	m.also = slices.Concat(m.also, unchecked, r.words)
 	out, err := overlay.Test(m.edits(), "-v", "-run", "^TestFind$", "../../internal/lab/play",
 		"-args", r.run, r.want, fmt.Sprint(r.faults), file)
 	if err != nil {

@@ -7,6 +7,7 @@ type rule struct {
 	run             string // the algorithm and the number of peers
 	want            string // what the verdict says in the end
 	faults          bool   // peers have to die for it
+	words           []edit // correct the reasons that the mistake would make false
 }
 
 const (
@@ -48,16 +49,19 @@ var rules = []rule{
 		id: "ricart-agrawala-inside", run: "ricart-agrawala/3", what: "a reply is sent while inside", want: twoInside,
 		title: "A peer that is inside holds back its replies.",
 		text:  "A reply means: I am not in your way.",
+		words: []edit{{"ricartagrawala/whyWantsNothing", "it wants nothing", "it is not waiting"}},
 	},
 	{
 		id: "ricart-agrawala-names", run: "ricart-agrawala/2", what: "equal stamps are not broken by name", want: twoInside,
 		title: "Of two requests with equal times, the smaller name goes first.",
 		text:  "Without an order, each peer believes that it is not in the way of the other.",
+		words: []edit{{"ricartagrawala/whyYounger", "the name decides against its own request %", "nothing puts its own request % first"}},
 	},
 	{
 		id: "ricart-agrawala-older", run: "ricart-agrawala/3", what: "the younger request goes first", want: twoInside,
 		title: "The older request goes first.",
 		text:  "A peer that replied before it asked cannot take its reply back. Its own request is younger for sure, and has to wait.",
+		words: []edit{{"ricartagrawala/whyYounger", "% is younger", "% is older"}, {"ricartagrawala/whyOlder", "% is older", "% is younger"}},
 	},
 	{
 		id: "ricart-agrawala-owed", run: "ricart-agrawala/2", what: "a reply that was held back is forgotten", want: forever,
@@ -152,7 +156,8 @@ var rules = []rule{
 	},
 	{
 		id: "naimi-trehel-rest", run: "naimi-trehel/3", what: "the token rests though it is asked for", want: forever,
-		title: "A peer that leaves hands the token to the next one.",
-		text:  "Each peer knows at most one that comes after it. These pairs are the queue.",
+		title: "A peer at which the token rests hands it to a peer that asks.",
+		text:  "A request is sent once, and no other peer can serve it.",
+		words: []edit{{"naimitrehel/whyWantsNothing", "the token rests here, and it wants nothing", "keeps the token, although it wants nothing"}},
 	},
 }

@@ -2,6 +2,8 @@
 package playground
 
 import (
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
@@ -42,10 +44,13 @@ func Play(ui *cobra.Command) *cobra.Command {
 			}
 			moment := ""
 			if len(args) > 0 {
-				moment = args[0]
+				moment = strings.TrimPrefix(args[0], "#")
 			}
 			if cmd.Flags().Changed("addr") {
 				return o.hand(cmd, ui, args)
+			}
+			if err := checkMoment(moment); err != nil {
+				return err
 			}
 			return o.serve(cmd, page.Config{Engine: "http"}, moment, playHandler())
 		},

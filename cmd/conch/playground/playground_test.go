@@ -82,7 +82,17 @@ func TestBadRequests(t *testing.T) {
 func TestBadUsage(t *testing.T) {
 	root := &cobra.Command{Use: "conch"}
 	root.AddCommand(Play(nil))
+	conchtest.Refuses(t, root, "play nosuch", exit.Misused, `there is no moment "nosuch": name one of tie, `)
+	conchtest.Refuses(t, root, "play relai/3/1/", exit.Misused, "did you mean relay?")
 	conchtest.Refuses(t, root, "play --listen 8080", exit.Misused, "write HOST:PORT")
 	conchtest.Refuses(t, root, "play --listen 0.0.0.0:0", exit.Misused, "use an address of the loopback interface")
 	conchtest.Refuses(t, root, "play --site .", exit.Misused, "is not empty")
+}
+
+func TestKnownMoments(t *testing.T) {
+	for _, moment := range []string{"", "tie", "tie@3", "raymond-on@1", "with-raymond-on", "raymond%3Astar/3/1/ra@0", "relay/3/1/ra!"} {
+		if err := checkMoment(moment); err != nil {
+			t.Errorf("%q: %v", moment, err)
+		}
+	}
 }

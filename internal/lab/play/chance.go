@@ -73,7 +73,11 @@ func (w *world) next(at int, programs bool) (Step, bool) {
 		}
 		add(s, networkWeight)
 	}
-	if _, any := w.net.NextWake(w.runs); any && total == 0 && w.leases && w.broken == nil {
+
+	// With leases, time can always pass, so late messages must arrive before it does.
+	_, timeMatters := w.net.NextWake(w.runs)
+	networkRests := total == 0 && len(late) == 0
+	if timeMatters && networkRests && w.leases && w.broken == nil {
 		add(Step{Op: Pass}, passWeight)
 	}
 	if programs {

@@ -108,56 +108,26 @@ func (w *world) frame(at int) Frame {
 	return f
 }
 
+// peer says where a peer stands.
 func (w *world) peer(i int) Peer {
 	s, p := w.net.Standing(i, 0), w.peers[i]
-	f := Peer{Name: string(name(i)), Clock: uint64(s.Clock), Life: uint64(s.Incarnation), Condition: p.condition.String(), Phase: "idle", Why: "It does not want the lock."}
+	f := Peer{Name: string(name(i)), Clock: uint64(s.Clock), Life: uint64(s.Incarnation), Condition: p.condition.String(), Phase: "idle"}
 	switch {
 	case w.net.Wants(i, 0):
-		f.Phase, f.Why = "waiting", w.whyWaits(i, s.WaitsFor)
+		f.Phase = "waiting"
 	case w.net.Inside(i, 0):
-		f.Phase, f.Token = "inside", uint64(p.token)
-		f.Why = "It is inside: " + p.entered + "."
-		if p.shares {
-			f.Why = "It is inside, and shares the lock: " + p.entered + "."
+		f.Phase, f.Token, f.Lease = "inside", uint64(p.token), time.Duration(s.Left).Seconds()
+		if !w.holds(i) {
+			f.Lease = min(f.Lease, -time.Nanosecond.Seconds()) // 0 would mean that it has no lease
 		}
-		if f.Lease = time.Duration(s.Left).Seconds(); s.Left < 0 {
-			f.Why = "It believes that it is inside, but its lease has ended."
-		}
-	case s.Outlived > 0:
-		f.Why = fmt.Sprintf("Programs that it served before it died may still believe that they are inside, for %s.", seconds(s.Outlived))
 	}
-	switch {
-	case p.condition == dead && f.Phase == "inside" && f.Lease < 0:
-		f.Why = "It died inside. Its lease has ended."
-	case p.condition == dead && f.Phase == "inside" && w.leases:
-		f.Why = fmt.Sprintf("It died inside. Its lease ends in %s.", seconds(s.Left))
-	case p.condition == dead && f.Phase == "inside":
-		f.Why = "It died inside, and nobody can know whether it will come back."
-	case p.condition == dead:
-		f.Why = "It is dead."
-	case p.condition == paused && f.Lease < 0:
-		f.Why = "It is paused, and believes that it is inside. Its lease has ended."
-	case p.condition == paused:
-		f.Why = "It is paused, and does nothing at all."
-	}
+	f.Why = w.describe(i, s)
 	return f
 }
 
-// whyWaits says for whom a peer waits, and why the first of these holds it back.
-func (w *world) whyWaits(i int, whom []algo.PeerName) string {
-	if len(whom) == 0 {
-		return "It waits until time has passed."
-	}
-	text := "It waits for " + list(whom) + "."
-	for _, p := range whom {
-		if j := number(p); w.peers[j].condition == dead {
-			return text + fmt.Sprintf(" %s is dead.", p)
-		}
-		if why := w.peers[i].refused[number(p)]; why != "" {
-			return text + fmt.Sprintf(" %s %s.", p, why)
-		}
-	}
-	return text
+// holds reports whether a peer is inside, with a lease that has not ended if there are leases.
+func (w *world) holds(i int) bool {
+	return w.net.Inside(i, 0) && (!w.leases || w.net.Standing(i, 0).Left > 0)
 }
 
 // list writes names as in a sentence.
@@ -191,7 +161,7 @@ func (w *world) verdict() Verdict {
 	var inside []algo.PeerName
 	together := true
 	for i := range w.peers {
-		if w.net.Inside(i, 0) && (!w.leases || w.net.Standing(i, 0).Left > 0) {
+		if w.holds(i) {
 			inside = append(inside, name(i))
 			together = together && w.peers[i].shares
 		}

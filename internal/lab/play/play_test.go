@@ -97,7 +97,7 @@ func TestPhases(t *testing.T) {
 	if i := slices.IndexFunc(r.Frames[4].Messages, func(m Message) bool { return m.ID == f.Got }); i < 0 || r.Frames[4].Messages[i].From != 1 || f.Actor != 0 {
 		t.Errorf("%s delivers message %d to %d", f.Step, f.Got, f.Actor)
 	}
-	if want := "It waits for a and c. a holds back its reply: its own request 3.a is older."; f.Peers[1].Why != want {
+	if want := "It waits for a and c. a holds back its reply: the times are equal, and the name decides for its own request 3.a."; f.Peers[1].Why != want {
 		t.Errorf("b: %s, want: %s", f.Peers[1].Why, want)
 	}
 }

@@ -27,6 +27,68 @@ func (w *world) sentence(s Step, e sim.Event) string {
 	return fmt.Sprintf(ops[s.Op].sentence, about...)
 }
 
+// describe says where a peer stands now.
+func (w *world) describe(i int, s sim.Standing) string {
+	p := w.peers[i]
+	inside, holds := w.net.Inside(i, 0), w.holds(i)
+	switch {
+	case p.condition == dead && holds && w.leases:
+		return fmt.Sprintf("It died inside. Its lease ends in %s.", seconds(s.Left))
+	case p.condition == dead && holds:
+		return "It died inside, and nobody can know whether it will come back."
+	case p.condition == dead && inside:
+		return "It died inside. Its lease has ended."
+	case p.condition == dead:
+		return "It is dead."
+
+	case p.condition == paused && inside && !holds:
+		return "It is paused, and believes that it is inside. Its lease has ended."
+	case p.condition == paused:
+		return "It is paused, and does nothing at all."
+
+	case holds && p.shares:
+		return fmt.Sprintf("It is inside with fencing token %d, and shares the lock.", p.token)
+	case holds:
+		return fmt.Sprintf("It is inside with fencing token %d.", p.token)
+	case inside:
+		return "It believes that it is inside, but its lease has ended."
+	case w.net.Wants(i, 0):
+		return w.whyWaits(i, s.WaitsFor)
+	case s.Outlived > 0:
+		return fmt.Sprintf("Programs that it served before it died may still believe that they are inside, for %s.", seconds(s.Outlived))
+	}
+	return "It does not want the lock."
+}
+
+// whyWaits says for whom a peer waits, and what is in its way at the first of these where that is known.
+func (w *world) whyWaits(i int, whom []algo.PeerName) string {
+	switch {
+	case len(whom) == 0 && w.leases:
+		return "It waits until time has passed."
+	case len(whom) == 0:
+		return "It waits."
+	}
+
+	text := "It waits for " + list(whom) + "."
+	for _, p := range whom {
+		if why := w.obstacle(number(p), i); why != "" {
+			return fmt.Sprintf("%s %s %s.", text, p, why)
+		}
+	}
+	return text
+}
+
+// obstacle says how peer j is in the way of peer i, to follow j's name. It may be empty.
+func (w *world) obstacle(j, i int) string {
+	switch {
+	case !w.runs(j):
+		return "is " + w.peers[j].condition.String()
+	case w.holds(j):
+		return "is inside"
+	}
+	return w.peers[j].precedes[i]
+}
+
 // told says what a peer did in a step, and why. What it sends to several peers for one
 // reason is one line.
 func told(outputs []algo.Output) []string {

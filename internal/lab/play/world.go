@@ -35,11 +35,13 @@ type world struct {
 // peer is what the network does not know of a peer.
 type peer struct {
 	condition condition
-	token     algo.Token       // the last one that its program was given
-	lowest    algo.Token       // of those that were inside then
-	shares    bool             // it lets others in that share the lock
-	entered   string           // why it got in
-	refused   [MaxPeers]string // by peer: why that one holds back what this one waits for
+	token     algo.Token // the last one that its program was given
+	lowest    algo.Token // of those that were inside then
+	shares    bool       // it lets others in that share the lock
+
+	// precedes says, by peer, why its open request makes that peer's open request wait.
+	// It is empty once either request has ended.
+	precedes [MaxPeers]string
 }
 
 // condition is how well a peer does.
@@ -241,18 +243,26 @@ func (w *world) note(i int, outputs []algo.Output) {
 		switch o.Kind {
 		case algo.Enter:
 			w.entries++
-			p.token, p.lowest, p.entered = o.Token, cmp.Or(o.Lowest, o.Token), o.Why.String()
-			clear(p.refused[:])
+			p.token, p.lowest = o.Token, cmp.Or(o.Lowest, o.Token)
 		case algo.Send:
 			if o.Upkeep {
 				w.upkeep++
 			} else {
 				w.counted++
 			}
-			w.peers[number(o.To)].refused[i] = ""
+			p.precedes[number(o.To)] = ""
 		case algo.Note:
-			if o.To != "" {
-				w.peers[number(o.To)].refused[i] = o.Why.String()
+			// Other notes tell of one step, and may be false after the next.
+			if o.To != "" && o.Why.About.Peer == name(i) {
+				p.precedes[number(o.To)] = o.Why.String()
+			}
+		}
+	}
+
+	for j := range w.peers {
+		for k := range w.peers {
+			if !w.net.Wants(j, 0) || !w.net.Wants(k, 0) {
+				w.peers[j].precedes[k] = ""
 			}
 		}
 	}

@@ -54,14 +54,14 @@ func (p *tab) illustrate(file, last string, margin float64) {
 	}
 }
 
-// TestPictures takes pictures in both widths and colour schemes.
+// TestPictures takes pictures in three widths and both colour schemes.
 func TestPictures(t *testing.T) {
 	if !keepsPictures() {
 		t.Skip("run it with -artifacts")
 	}
-	for _, moment := range []string{"relay/5/7/rbdbadbdrbcrc", "ricart-agrawala/3/7/rarb"} {
+	for _, moment := range []string{"relay/5/7/rbdbadbdrbcrc", "tie@5", "with-maekawa-inquire"} {
 		address := serve(t, "play", "--no-browser", moment)
-		for _, width := range []int64{1280, 390} {
+		for _, width := range []int64{1280, 768, 390} {
 			for _, scheme := range []string{"light", "dark"} {
 				p := open(t, address, chromedp.EmulateViewport(width, 900), like(scheme))
 				name, _, _ := strings.Cut(moment, "/")

@@ -102,9 +102,8 @@ func TestRuleOff(t *testing.T) {
 	p.wait(`document.querySelector("#verdict").className == "broken" && document.querySelectorAll("#stage .inside").length == 2`)
 	p.do(chromedp.KeyEvent(kb.ArrowLeft))
 	p.wait(`document.querySelector("#verdict").className == "ok"`)
-	// With the rule, the same steps end where it matters.
 	p.click("#story a")
-	p.wait(`document.querySelector("#notice").textContent.includes("is not possible here")`)
+	p.wait(`document.querySelector("#story").textContent.startsWith("The rule is on")`)
 }
 
 func TestKeyboardAlone(t *testing.T) {

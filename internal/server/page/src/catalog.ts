@@ -9,7 +9,10 @@ export class Catalog {
 
   constructor(store: Store, readonly moments: Moment[], readonly allRules: Rule[]) {
     get("#moments").replaceChildren(...moments.map((m) => card(m.id, m.title, m.text)));
-    store.watch(() => this.update(store.source?.algorithm ?? ""));
+    store.watch(() => {
+      this.update(store.source?.algorithm ?? "");
+      mark(store.story?.card);
+    });
   }
 
   private update(algorithm: string): void {
@@ -24,5 +27,18 @@ export class Catalog {
 }
 
 function card(id: string, title: string, text: string): HTMLElement {
-  return h("li", {}, h("a", { href: `#${id}` }, h("b", {}, title), h("span", {}, text)));
+  return h("li", {}, h("a", { href: `#${id}`, click: showRun }, h("b", {}, title), h("span", {}, text)));
+}
+
+// mark marks the card of the run that is shown.
+function mark(id?: string): void {
+  for (const link of document.querySelectorAll<HTMLAnchorElement>(".cards a")) {
+    link.setAttribute("aria-current", String(link.hash === `#${id}`));
+  }
+}
+
+// showRun takes the eye and the keyboard from the cards to the run.
+function showRun(): void {
+  get("#play").focus({ preventScroll: true });
+  get("main").scrollIntoView();
 }

@@ -10,6 +10,7 @@ export class Controls {
   private readonly time = get<HTMLInputElement>("#time");
   private readonly place = get("#place");
   private readonly programs = get<HTMLInputElement>("#programs");
+  private clicked = false; // the focus is where the pointer has left it, not where the keyboard has put it
 
   constructor(private readonly store: Store, private readonly menu: Menu) {
     this.play.addEventListener("click", () => this.toggle());
@@ -20,7 +21,10 @@ export class Controls {
     const speed = get<HTMLSelectElement>("#speed");
     speed.addEventListener("change", () => (store.pace = Number(speed.value)));
     this.programs.addEventListener("change", () => (store.programs = this.programs.checked));
-    document.addEventListener("keydown", (e) => this.key(e));
+    document.addEventListener("pointerdown", () => (this.clicked = true));
+    document.addEventListener("keydown", (e) => this.key(e), { capture: true });
+    // The next space should play the new run, and not replace it.
+    get("#new").addEventListener("click", () => this.play.focus({ preventScroll: true }));
     store.watch(() => this.update());
   }
 
@@ -51,11 +55,39 @@ export class Controls {
 
   // key knows the arrows, the space bar and the letters of the peers.
   private key(e: KeyboardEvent): void {
-    const on = e.target as Element;
-    if (e.ctrlKey || e.altKey || e.metaKey || on.matches("select, input[type=number], input[type=text], input[type=search]")) {
+    if (e.key === "Tab" || e.key === "Enter") {
+      this.clicked = false;
+    }
+    // A running cluster has no steps, and these keys scroll through its tables.
+    const isLive = document.documentElement.classList.contains("live");
+    if (isLive || e.ctrlKey || e.altKey || e.metaKey || this.isForControl(e)) {
       return;
     }
-    const slider = on.matches("input[type=range]");
+
+    const act = this.action(e.key);
+    if (act) {
+      e.preventDefault();
+      e.stopPropagation();
+      act();
+    }
+  }
+
+  // isForControl reports whether a key belongs to the control that has the focus. Somebody who has
+  // reached a control with the keyboard needs the space bar to use it.
+  private isForControl(e: KeyboardEvent): boolean {
+    const on = e.target as Element;
+    if (on.closest("#menu")) {
+      return true;
+    }
+    return e.key === " " && !this.clicked && on.matches("button, select, input[type=checkbox], [role=button]");
+  }
+
+  private action(key: string): (() => void) | undefined {
+    const peer = key.length === 1 ? key.charCodeAt(0) - 97 : -1;
+    if (peer >= 0 && peer < (this.store.frame?.peers.length ?? 0)) {
+      const step = this.menu.first(peer);
+      return step ? () => void this.store.act(step) : undefined;
+    }
     const keys: Record<string, () => void> = {
       ArrowRight: () => this.once(),
       ArrowLeft: () => this.store.go(this.store.at - 1),
@@ -63,21 +95,6 @@ export class Controls {
       End: () => this.store.go(this.store.end),
       " ": () => this.toggle(),
     };
-    let act: (() => void) | undefined = keys[e.key];
-    if (slider && e.key !== " " || e.key === " " && on.matches("button, a, input[type=checkbox]")) {
-      return;
-    }
-    if (document.documentElement.classList.contains("live")) {
-      return; // A running cluster has no steps, and these keys scroll through its tables.
-    }
-    const peer = e.key.length === 1 ? e.key.charCodeAt(0) - 97 : -1;
-    if (!act && peer >= 0 && peer < (this.store.frame?.peers.length ?? 0)) {
-      const step = this.menu.first(peer);
-      act = step ? () => void this.store.act(step) : undefined;
-    }
-    if (act) {
-      e.preventDefault();
-      act();
-    }
+    return keys[key];
   }
 }

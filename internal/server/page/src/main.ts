@@ -3,15 +3,14 @@ import { Controls } from "./controls.js";
 import { Demo } from "./demo.js";
 import { Diagram } from "./diagram.js";
 import { get, still } from "./dom.js";
-import { type Engine, httpEngine, wasmEngine } from "./engine.js";
 import { Live } from "./live.js";
 import { Menu } from "./menu.js";
+import { load, type Opened, Opener } from "./opener.js";
 import { Overview } from "./overview.js";
 import { Panel } from "./panel.js";
-import { Playground, Recording } from "./source.js";
 import { Stage } from "./stage.js";
-import { Store, type Story } from "./store.js";
-import type { Config, Moment, Rule, Run } from "./types.js";
+import { Store } from "./store.js";
+import type { Config, Moment, Rule } from "./types.js";
 
 const store = new Store();
 const menu = new Menu(store);
@@ -23,23 +22,14 @@ const overview = new Overview();
 
 const algorithm = get<HTMLSelectElement>("#algorithm");
 const peers = get<HTMLSelectElement>("#count");
-const first = "relay/5/7/";
-
-async function load<T>(path: string): Promise<T> {
-  const response = await fetch(path);
-  if (!response.ok) {
-    throw new Error(`${path} cannot be loaded: ${response.status} ${response.statusText}`);
-  }
-  return (await response.json()) as T;
-}
 
 class Page {
-  private engine?: Promise<Engine>;
   private live?: Live;
   private written = ""; // the address that the page has opened or written last
   private timer = 0;
+  private loading?: Promise<Opened>; // the run of the address, until it is shown
 
-  constructor(private readonly config: Config, private readonly catalog: Catalog) {
+  constructor(private readonly config: Config, private readonly opener: Opener) {
     store.watch(() => {
       algorithm.value = store.source?.algorithm ?? "";
       peers.value = String(store.frame?.peers.length);
@@ -50,10 +40,11 @@ class Page {
         void this.open();
       }
     });
-    const anew = (): void => void this.openRun(`${algorithm.value}/${peers.value}/${1 + Math.floor(Math.random() * 999)}/`);
-    algorithm.addEventListener("change", anew);
-    peers.addEventListener("change", anew);
-    get("#new").addEventListener("click", anew);
+    // A click may lead to another address, and Back must then find this step.
+    addEventListener("click", () => this.write(), { capture: true });
+    algorithm.addEventListener("change", () => this.newRun());
+    peers.addEventListener("change", () => this.newRun());
+    get("#new").addEventListener("click", () => this.newRun());
     get("#share").addEventListener("click", () => void this.share());
   }
 
@@ -61,6 +52,7 @@ class Page {
   async open(): Promise<void> {
     const address = location.hash.slice(1);
     this.written = address;
+    this.loading = undefined;
     const [kind] = address.split("/");
     const isLive = this.config.live === true && ["", "live", "job"].includes(kind);
     document.documentElement.classList.toggle("live", isLive);
@@ -73,24 +65,7 @@ class Page {
     this.live?.close();
     this.live = undefined;
     const [name, place] = address.split("@").map(unescaped);
-    const at = place === undefined ? undefined : Number(place) || 0;
-    const moment = this.catalog.moments.find((m) => m.id === name);
-    const rule = this.catalog.allRules.find((r) => r.id === name);
-    try {
-      if (rule) {
-        const run = await load<Run>(`rules/${rule.id}.json`);
-        store.show(new Recording(rule.id, run.frames, run.algorithm, run.cost), at ?? 0, "", {
-          text: `This rule is switched off: ${rule.title} ${rule.text}`,
-          more: this.config.engine ? { text: "The same steps with the rule", address: `${run.word}@0` } : undefined,
-        });
-      } else if (moment) {
-        await this.openRun(moment.run, at ?? moment.at, { text: moment.text });
-      } else {
-        await this.openRun(name || first, at);
-      }
-    } catch (e) {
-      store.tell(e instanceof Error ? e.message : String(e));
-    }
+    await this.openRun(name, place === undefined ? undefined : Number(place) || 0);
     if (!name && !still()) {
       void store.play();
     }
@@ -120,34 +95,52 @@ class Page {
     return live;
   }
 
-  private async openRun(word: string, at?: number, story?: Story): Promise<void> {
-    let notice = "";
-    this.engine ??= this.config.engine === "http" ? Promise.resolve(httpEngine) : wasmEngine();
-    const engine = await this.engine;
-    let run: Run;
+  // openRun shows a run of the playground, unless another address is opened in the meantime.
+  private async openRun(name: string, at?: number): Promise<void> {
+    const loading = this.opener.open(name, at);
+    this.loading = loading;
     try {
-      run = await engine.play(word, 0);
-    } catch (e) {
-      if (store.source) {
-        throw e;
+      const opened = await loading;
+      if (this.loading === loading) {
+        this.loading = undefined;
+        store.show(opened.source, opened.at, opened.notice, opened.story);
       }
-      run = await engine.play(first, 0); // rather than nothing
-      notice = `This link cannot be opened: ${e instanceof Error ? e.message : String(e)}.`;
+    } catch (e) {
+      if (this.loading !== loading) {
+        return;
+      }
+      this.loading = undefined;
+      if (name && !store.source) {
+        await this.openRun(""); // rather than nothing
+      }
+      store.tell(`This link cannot be opened: ${(e instanceof Error ? e.message : String(e)).replace(/\.$/, "")}.`);
     }
-    store.show(new Playground(engine, run), at ?? run.frames.length - 1, run.wrong ?? notice, story);
+  }
+
+  // newRun begins a run at an address of its own, so that Back leads to the one before.
+  private newRun(): void {
+    const word = `${algorithm.value}/${peers.value}/${1 + Math.floor(Math.random() * 999)}/`;
+    this.write();
+    history.pushState(null, "", `#${word}`);
+    void this.open();
   }
 
   // remember writes the moment into the address, but not at every step: browsers limit that.
   private remember(): void {
-    clearTimeout(this.timer);
-    if (!this.live) {
-      this.timer = setTimeout(() => this.write(), 300);
+    if (!this.live && this.timer === 0) {
+      this.timer = setTimeout(() => {
+        this.timer = 0;
+        this.write();
+      }, 400);
     }
   }
 
   // write leaves alone an address that the user has just entered, and that is not opened yet.
   private write(): void {
-    const address = this.live?.address ?? store.source?.address(store.at);
+    if (this.loading) {
+      return;
+    }
+    const address = this.live?.address ?? store.address;
     if (address !== undefined && address !== this.written && location.hash.slice(1) === this.written) {
       this.written = address;
       history.replaceState(null, "", `#${address}`);
@@ -180,7 +173,7 @@ async function begin(): Promise<void> {
   if (config.engine === "wasm" && "serviceWorker" in navigator) {
     navigator.serviceWorker.register("offline.js").catch(() => undefined); // without it, the page needs its network
   }
-  await new Page(config, new Catalog(store, moments, rules)).open();
+  await new Page(config, new Opener(config, new Catalog(store, moments, rules))).open();
 }
 
 begin().catch((e: unknown) => store.tell(e instanceof Error ? e.message : String(e)));

@@ -1,6 +1,6 @@
 import { get, h } from "./dom.js";
 import type { Store } from "./store.js";
-import type { Message } from "./types.js";
+import type { Frame, Message } from "./types.js";
 
 // Choice is a line of a menu. Without a step it is only said.
 interface Choice {
@@ -26,10 +26,11 @@ type Place = HTMLElement | SVGElement;
 
 export const letter = (i: number): string => String.fromCharCode(97 + i);
 
-// Menu offers what can be done to a peer, a link or a message.
+// Menu offers what can be done to a peer, a link or a message. The run waits while it is open.
 export class Menu {
   private readonly box = get("#menu");
   private opener?: Place;
+  private about?: Frame; // the frame in which it was opened
 
   constructor(private readonly store: Store) {
     document.addEventListener("pointerdown", (e) => {
@@ -38,6 +39,12 @@ export class Menu {
       }
     });
     this.box.addEventListener("keydown", (e) => this.key(e));
+    store.watch(() => {
+      // The frames of a running cluster cannot wait, and its choices stay possible.
+      if (store.frame !== this.about && store.source?.kind !== "live") {
+        this.close();
+      }
+    });
   }
 
   private can(step: string): boolean {
@@ -88,6 +95,8 @@ export class Menu {
 
   private open(at: Place, title: string, text: string, choices: Choice[]): void {
     this.opener = at;
+    this.about = this.store.frame;
+    this.store.held = true;
     const act = this.store.source?.act !== undefined;
     const buttons = choices.map((c) =>
       h("button", {
@@ -116,6 +125,7 @@ export class Menu {
     }
     const inside = this.box.contains(document.activeElement);
     this.box.hidden = true;
+    this.store.held = false;
     if (inside) {
       this.opener?.focus({ preventScroll: true });
     }

@@ -12,8 +12,8 @@ export interface Source {
   grow?(programs: boolean): Promise<boolean>;
   // act takes a step after the frame at. What came after that frame is dropped.
   act?(at: number, step: string): Promise<void>;
-  // address is what stands behind # in a link to the frame at.
-  address(at: number): string;
+  // address is what stands behind # in a link to the frame at. A recording has that of its story.
+  address?(at: number): string;
 }
 
 // Playground is a run that an engine plays.
@@ -66,9 +66,5 @@ export class Playground implements Source {
 // Recording is a run that can only be watched.
 export class Recording implements Source {
   readonly kind = "recording";
-  constructor(readonly id: string, readonly frames: Frame[], readonly algorithm: string, readonly cost?: Cost) {}
-
-  address(at: number): string {
-    return `${this.id}@${at}`;
-  }
+  constructor(readonly frames: Frame[], readonly algorithm: string, readonly cost?: Cost) {}
 }

@@ -1,13 +1,10 @@
 import { get, s, still } from "./dom.js";
+import { arrange, type Box, type Point, type Traveller, within } from "./lanes.js";
+import type { Source } from "./source.js";
 import type { Store } from "./store.js";
 import { hideTip, tip } from "./tip.js";
 import type { Frame, Message, Peer } from "./types.js";
 import { standing, tone } from "./words.js";
-
-interface Point {
-  x: number;
-  y: number;
-}
 
 // Chosen tells which peer, link or message somebody has clicked.
 export interface Chosen {
@@ -30,6 +27,8 @@ export class Stage {
   private places: Point[] = [];
   private centreAt: Point = { x: 0, y: 0 };
   private size = 30;
+  private width = 0;
+  private source?: Source;
   private frame?: Frame;
   private at = -1;
   private peers: SVGGElement[] = [];
@@ -47,10 +46,17 @@ export class Stage {
     if (!frame || !source || (!resized && frame === this.frame)) {
       return;
     }
-    const forward = !resized && at === this.at + 1;
+    const forward = !resized && source === this.source && at === this.at + 1;
+    if (source !== this.source) {
+      // Each run numbers its messages from 1.
+      this.shown.clear();
+      this.letters.replaceChildren();
+      hideTip();
+    }
+    this.source = source;
     this.frame = frame;
     this.at = at;
-    this.arrange(frame.peers.length);
+    this.placePeers(frame.peers.length);
     this.drawLinks(frame);
     this.drawCentre(frame);
     if (this.peers.length !== frame.peers.length) {
@@ -61,9 +67,10 @@ export class Stage {
     this.drawLetters(frame, forward, resized);
   }
 
-  // arrange places the peers on an ellipse, the first at the top, and all in the middle.
-  private arrange(count: number): void {
+  // placePeers places the peers on an ellipse, the first at the top, and all in the middle.
+  private placePeers(count: number): void {
     const { width, height } = this.svg.getBoundingClientRect();
+    this.width = width;
     this.size = count > 6 || width < 480 ? 24 : 32;
     const start = count === 2 ? ring / 2 : -ring / 4;
     const angles = Array.from({ length: count }, (_, i) => start + (ring * i) / count);
@@ -153,7 +160,8 @@ export class Stage {
     if (p.condition !== "running") {
       parts.push(s("text", { class: "mark", x: r * 0.8, y: -r * 0.6 }, p.condition === "dead" ? "✕" : "❚❚"));
     }
-    parts.push(s("text", { class: "caption", y: r + 20 }, caption(p, this.store.source?.kind === "live")));
+    const below = this.captionBox(p, i);
+    parts.push(s("text", { class: "caption", x: below.x - x, y: r + 20 }, this.caption(p)));
     // What is replaced in the middle of a click hears nothing of it.
     parts.forEach((part, k) => g.children[k]?.isEqualNode(part) || (g.children[k] ? g.children[k].replaceWith(part) : g.append(part)));
     while (g.children.length > parts.length) {
@@ -161,35 +169,42 @@ export class Stage {
     }
   }
 
-  // slot is where a message waits. It drifts on while other things happen, and those
-  // behind it on the same link stay behind.
-  private slot(m: Message, behind: number): Point {
-    const [a, b] = [this.places[m.from], this.places[m.to]];
-    const age = this.at - m.sent;
-    const part = Math.max(0.12, 0.3 + 0.36 * (1 - Math.exp(-age / 5)) - 0.09 * behind);
-    const length = Math.hypot(b.x - a.x, b.y - a.y) || 1;
-    const aside = 11; // the two directions of a link have a lane each
-    return {
-      x: a.x + (b.x - a.x) * part - ((b.y - a.y) / length) * aside,
-      y: a.y + (b.y - a.y) * part + ((b.x - a.x) / length) * aside,
-    };
+  private caption(p: Peer): string {
+    return caption(p, this.store.source?.kind === "live");
+  }
+
+  // captionBox is the room for what stands below a peer.
+  private captionBox(p: Peer, i: number): Box {
+    const width = 7.2 * this.caption(p).length;
+    return { x: within(this.places[i].x, width, this.width), y: this.places[i].y + this.size + 16, width, height: 14 };
+  }
+
+  // slots returns where each message waits.
+  private slots(frame: Frame, messages: Message[], dots: boolean): Point[] {
+    const obstacles = frame.peers.flatMap((p: Peer, i: number): Box[] => [
+      { ...this.places[i], width: 1.7 * this.size, height: 1.7 * this.size },
+      this.captionBox(p, i),
+    ]);
+    const travellers = messages.map((m: Message): Traveller => ({
+      link: `${m.from} ${m.to}`,
+      from: this.places[m.from],
+      to: this.places[m.to],
+      age: this.at - m.sent,
+      width: dots ? 16 : widthOf(m),
+      height: dots ? 16 : 20,
+    }));
+    return arrange(travellers, obstacles, this.width);
   }
 
   private drawLetters(frame: Frame, forward: boolean, resized: boolean): void {
     const time = still() || resized ? 0 : forward ? Math.min(600, this.store.pace * 0.85) : 160;
     // Where there is no room for words, messages are dots.
-    this.letters.classList.toggle("dots", frame.messages.length > this.svg.clientWidth / 45);
-    const before = new Map<string, number>();
+    const dots = this.letters.classList.toggle("dots", frame.messages.length > this.width / 45);
+    const messages = visible(frame.messages);
+    const slots = this.slots(frame, messages, dots);
     const left = new Set(this.shown.keys());
-    for (const m of frame.messages) {
-      const link = `${m.from} ${m.to}`;
-      const behind = before.get(link) ?? 0;
-      before.set(link, behind + 1);
-      if (behind >= queueMax) {
-        continue;
-      }
+    for (const [k, m] of messages.entries()) {
       let g = this.shown.get(m.id);
-      const to = this.slot(m, behind);
       if (!g) {
         g = this.letter(m);
         this.shown.set(m.id, g);
@@ -200,7 +215,7 @@ export class Stage {
         }
       }
       g.classList.toggle("late", m.late === true);
-      move(g, to, time);
+      move(g, slots[k], time);
       left.delete(m.id);
     }
     for (const id of left) {
@@ -217,7 +232,7 @@ export class Stage {
   }
 
   private letter(m: Message): SVGGElement {
-    const width = 14 + 6.4 * m.kind.length;
+    const width = widthOf(m);
     const names = this.frame?.peers.map((p) => p.name) ?? [];
     const text = `${m.kind} from ${names[m.from]} to ${names[m.to]}${m.says ? `, ${m.says}` : ""}. Why: ${m.why}.`;
     const g = s("g", { class: `letter ${tone(m)}`, tabindex: 0, role: "button", "aria-label": text, "data-message": m.id });
@@ -226,6 +241,18 @@ export class Stage {
     tip(g, () => text);
     return g;
   }
+}
+
+const widthOf = (m: Message): number => 14 + 6.4 * m.kind.length;
+
+// visible leaves out the messages that are far back on their link.
+function visible(messages: Message[]): Message[] {
+  const counts = new Map<string, number>();
+  return messages.filter((m: Message): boolean => {
+    const count = (counts.get(`${m.from} ${m.to}`) ?? 0) + 1;
+    counts.set(`${m.from} ${m.to}`, count);
+    return count <= queueMax;
+  });
 }
 
 // press calls act for a click, and for a key that presses a button: when it is let go, so

@@ -3,6 +3,8 @@ import type { Frame } from "./types.js";
 
 // Story is what a prepared run is about.
 export interface Story {
+  name: string; // in the address
+  card: string; // the ID of its card in the catalog
   text: string;
   more?: { text: string; address: string }; // a link
 }
@@ -13,6 +15,7 @@ export class Store {
   source: Source | undefined;
   at = 0;
   playing = false;
+  held = false; // a run that plays takes no step, because somebody is choosing one
   programs = true; // they ask for the lock and leave by themselves
   pace = 700; // milliseconds a step
   notice = ""; // what has just to be said
@@ -20,6 +23,7 @@ export class Store {
 
   private readonly watchers: ((store: Store) => void)[] = [];
   private last: Promise<void> = Promise.resolve();
+  private stops = 0; // how often the run was stopped, which outdates the steps that were under way
 
   get frame(): Frame | undefined {
     return this.source?.frames[this.at];
@@ -27,6 +31,11 @@ export class Store {
 
   get end(): number {
     return (this.source?.frames.length ?? 1) - 1;
+  }
+
+  // address is what stands behind # in a link to what is shown.
+  get address(): string | undefined {
+    return this.story ? `${this.story.name}@${this.at}` : this.source?.address?.(this.at);
   }
 
   watch(watcher: (store: Store) => void): void {
@@ -40,7 +49,7 @@ export class Store {
   }
 
   show(source: Source, at: number, notice = "", story?: Story): void {
-    this.playing = false;
+    this.stop();
     this.source = source;
     this.at = Math.max(0, Math.min(at, source.frames.length - 1));
     this.notice = notice;
@@ -56,8 +65,13 @@ export class Store {
 
   // go moves to a frame that there is.
   go(at: number): void {
-    this.playing = false;
+    this.stop();
     this.move(at);
+  }
+
+  private stop(): void {
+    this.playing = false;
+    this.stops++;
   }
 
   private move(at: number): void {
@@ -76,15 +90,22 @@ export class Store {
       this.move(this.at + 1);
       return true;
     }
+
+    const stops = this.stops;
     let grown = false;
     await this.alone(async () => {
       grown = (await source.grow?.(this.programs)) ?? false;
+      if (grown && this.source === source) {
+        this.story = undefined; // the prepared run has ended
+      }
+      if (stops !== this.stops || this.held) {
+        this.changed();
+      } else if (grown) {
+        this.move(this.at + 1);
+      } else if (!this.notice) {
+        this.tell(this.whyEnded());
+      }
     });
-    if (grown && this.source === source) {
-      this.move(this.at + 1);
-    } else if (!grown && !this.notice) {
-      this.tell(this.whyEnded());
-    }
     return grown;
   }
 
@@ -106,6 +127,9 @@ export class Store {
     }
     await this.alone(async () => {
       await source.act?.(this.at, step);
+      if (this.source !== source) {
+        return;
+      }
       this.story = undefined; // from here on it is another one
       if (source.kind !== "live") {
         this.move(this.at + 1);
@@ -116,7 +140,7 @@ export class Store {
   // alone lets one thing happen after the other, and says what went wrong.
   private alone(work: () => Promise<void>): Promise<void> {
     this.last = this.last.then(work).catch((e: unknown) => {
-      this.playing = false;
+      this.stop();
       this.tell(e instanceof Error ? e.message : String(e));
     });
     return this.last;
@@ -134,19 +158,21 @@ export class Store {
     }
     this.playing = true;
     this.changed();
-    while (this.playing) {
+
+    const stops = this.stops;
+    while (stops === this.stops) {
       const begun = performance.now();
-      if (!(await this.step())) {
-        break;
+      const goesOn = this.held || (await this.step());
+      if (!goesOn && stops === this.stops) {
+        this.pause();
       }
       await new Promise((resume) => setTimeout(resume, Math.max(0, this.pace - (performance.now() - begun))));
     }
-    this.pause();
   }
 
   pause(): void {
     if (this.playing) {
-      this.playing = false;
+      this.stop();
       this.changed();
     }
   }

@@ -8,7 +8,10 @@ export class Catalog {
         this.moments = moments;
         this.allRules = allRules;
         get("#moments").replaceChildren(...moments.map((m) => card(m.id, m.title, m.text)));
-        store.watch(() => this.update(store.source?.algorithm ?? ""));
+        store.watch(() => {
+            this.update(store.source?.algorithm ?? "");
+            mark(store.story?.card);
+        });
     }
     update(algorithm) {
         if (algorithm === this.shown) {
@@ -21,5 +24,14 @@ export class Catalog {
     }
 }
 function card(id, title, text) {
-    return h("li", {}, h("a", { href: `#${id}` }, h("b", {}, title), h("span", {}, text)));
+    return h("li", {}, h("a", { href: `#${id}`, click: showRun }, h("b", {}, title), h("span", {}, text)));
+}
+function mark(id) {
+    for (const link of document.querySelectorAll(".cards a")) {
+        link.setAttribute("aria-current", String(link.hash === `#${id}`));
+    }
+}
+function showRun() {
+    get("#play").focus({ preventScroll: true });
+    get("main").scrollIntoView();
 }

@@ -8,6 +8,7 @@ export class Controls {
     time = get("#time");
     place = get("#place");
     programs = get("#programs");
+    clicked = false;
     constructor(store, menu) {
         this.store = store;
         this.menu = menu;
@@ -19,7 +20,9 @@ export class Controls {
         const speed = get("#speed");
         speed.addEventListener("change", () => (store.pace = Number(speed.value)));
         this.programs.addEventListener("change", () => (store.programs = this.programs.checked));
-        document.addEventListener("keydown", (e) => this.key(e));
+        document.addEventListener("pointerdown", () => (this.clicked = true));
+        document.addEventListener("keydown", (e) => this.key(e), { capture: true });
+        get("#new").addEventListener("click", () => this.play.focus({ preventScroll: true }));
         store.watch(() => this.update());
     }
     toggle() {
@@ -46,11 +49,33 @@ export class Controls {
         this.programs.disabled = source?.kind !== "playground";
     }
     key(e) {
-        const on = e.target;
-        if (e.ctrlKey || e.altKey || e.metaKey || on.matches("select, input[type=number], input[type=text], input[type=search]")) {
+        if (e.key === "Tab" || e.key === "Enter") {
+            this.clicked = false;
+        }
+        const isLive = document.documentElement.classList.contains("live");
+        if (isLive || e.ctrlKey || e.altKey || e.metaKey || this.isForControl(e)) {
             return;
         }
-        const slider = on.matches("input[type=range]");
+        const act = this.action(e.key);
+        if (act) {
+            e.preventDefault();
+            e.stopPropagation();
+            act();
+        }
+    }
+    isForControl(e) {
+        const on = e.target;
+        if (on.closest("#menu")) {
+            return true;
+        }
+        return e.key === " " && !this.clicked && on.matches("button, select, input[type=checkbox], [role=button]");
+    }
+    action(key) {
+        const peer = key.length === 1 ? key.charCodeAt(0) - 97 : -1;
+        if (peer >= 0 && peer < (this.store.frame?.peers.length ?? 0)) {
+            const step = this.menu.first(peer);
+            return step ? () => void this.store.act(step) : undefined;
+        }
         const keys = {
             ArrowRight: () => this.once(),
             ArrowLeft: () => this.store.go(this.store.at - 1),
@@ -58,21 +83,6 @@ export class Controls {
             End: () => this.store.go(this.store.end),
             " ": () => this.toggle(),
         };
-        let act = keys[e.key];
-        if (slider && e.key !== " " || e.key === " " && on.matches("button, a, input[type=checkbox]")) {
-            return;
-        }
-        if (document.documentElement.classList.contains("live")) {
-            return;
-        }
-        const peer = e.key.length === 1 ? e.key.charCodeAt(0) - 97 : -1;
-        if (!act && peer >= 0 && peer < (this.store.frame?.peers.length ?? 0)) {
-            const step = this.menu.first(peer);
-            act = step ? () => void this.store.act(step) : undefined;
-        }
-        if (act) {
-            e.preventDefault();
-            act();
-        }
+        return keys[key];
     }
 }

@@ -3,12 +3,11 @@ import { Controls } from "./controls.js";
 import { Demo } from "./demo.js";
 import { Diagram } from "./diagram.js";
 import { get, still } from "./dom.js";
-import { httpEngine, wasmEngine } from "./engine.js";
 import { Live } from "./live.js";
 import { Menu } from "./menu.js";
+import { load, Opener } from "./opener.js";
 import { Overview } from "./overview.js";
 import { Panel } from "./panel.js";
-import { Playground, Recording } from "./source.js";
 import { Stage } from "./stage.js";
 import { Store } from "./store.js";
 const store = new Store();
@@ -20,24 +19,16 @@ new Diagram(store);
 const overview = new Overview();
 const algorithm = get("#algorithm");
 const peers = get("#count");
-const first = "relay/5/7/";
-async function load(path) {
-    const response = await fetch(path);
-    if (!response.ok) {
-        throw new Error(`${path} cannot be loaded: ${response.status} ${response.statusText}`);
-    }
-    return (await response.json());
-}
 class Page {
     config;
-    catalog;
-    engine;
+    opener;
     live;
     written = "";
     timer = 0;
-    constructor(config, catalog) {
+    loading;
+    constructor(config, opener) {
         this.config = config;
-        this.catalog = catalog;
+        this.opener = opener;
         store.watch(() => {
             algorithm.value = store.source?.algorithm ?? "";
             peers.value = String(store.frame?.peers.length);
@@ -48,15 +39,16 @@ class Page {
                 void this.open();
             }
         });
-        const anew = () => void this.openRun(`${algorithm.value}/${peers.value}/${1 + Math.floor(Math.random() * 999)}/`);
-        algorithm.addEventListener("change", anew);
-        peers.addEventListener("change", anew);
-        get("#new").addEventListener("click", anew);
+        addEventListener("click", () => this.write(), { capture: true });
+        algorithm.addEventListener("change", () => this.newRun());
+        peers.addEventListener("change", () => this.newRun());
+        get("#new").addEventListener("click", () => this.newRun());
         get("#share").addEventListener("click", () => void this.share());
     }
     async open() {
         const address = location.hash.slice(1);
         this.written = address;
+        this.loading = undefined;
         const [kind] = address.split("/");
         const isLive = this.config.live === true && ["", "live", "job"].includes(kind);
         document.documentElement.classList.toggle("live", isLive);
@@ -69,27 +61,7 @@ class Page {
         this.live?.close();
         this.live = undefined;
         const [name, place] = address.split("@").map(unescaped);
-        const at = place === undefined ? undefined : Number(place) || 0;
-        const moment = this.catalog.moments.find((m) => m.id === name);
-        const rule = this.catalog.allRules.find((r) => r.id === name);
-        try {
-            if (rule) {
-                const run = await load(`rules/${rule.id}.json`);
-                store.show(new Recording(rule.id, run.frames, run.algorithm, run.cost), at ?? 0, "", {
-                    text: `This rule is switched off: ${rule.title} ${rule.text}`,
-                    more: this.config.engine ? { text: "The same steps with the rule", address: `${run.word}@0` } : undefined,
-                });
-            }
-            else if (moment) {
-                await this.openRun(moment.run, at ?? moment.at, { text: moment.text });
-            }
-            else {
-                await this.openRun(name || first, at);
-            }
-        }
-        catch (e) {
-            store.tell(e instanceof Error ? e.message : String(e));
-        }
+        await this.openRun(name, place === undefined ? undefined : Number(place) || 0);
         if (!name && !still()) {
             void store.play();
         }
@@ -116,31 +88,46 @@ class Page {
         }
         return live;
     }
-    async openRun(word, at, story) {
-        let notice = "";
-        this.engine ??= this.config.engine === "http" ? Promise.resolve(httpEngine) : wasmEngine();
-        const engine = await this.engine;
-        let run;
+    async openRun(name, at) {
+        const loading = this.opener.open(name, at);
+        this.loading = loading;
         try {
-            run = await engine.play(word, 0);
+            const opened = await loading;
+            if (this.loading === loading) {
+                this.loading = undefined;
+                store.show(opened.source, opened.at, opened.notice, opened.story);
+            }
         }
         catch (e) {
-            if (store.source) {
-                throw e;
+            if (this.loading !== loading) {
+                return;
             }
-            run = await engine.play(first, 0);
-            notice = `This link cannot be opened: ${e instanceof Error ? e.message : String(e)}.`;
+            this.loading = undefined;
+            if (name && !store.source) {
+                await this.openRun("");
+            }
+            store.tell(`This link cannot be opened: ${(e instanceof Error ? e.message : String(e)).replace(/\.$/, "")}.`);
         }
-        store.show(new Playground(engine, run), at ?? run.frames.length - 1, run.wrong ?? notice, story);
+    }
+    newRun() {
+        const word = `${algorithm.value}/${peers.value}/${1 + Math.floor(Math.random() * 999)}/`;
+        this.write();
+        history.pushState(null, "", `#${word}`);
+        void this.open();
     }
     remember() {
-        clearTimeout(this.timer);
-        if (!this.live) {
-            this.timer = setTimeout(() => this.write(), 300);
+        if (!this.live && this.timer === 0) {
+            this.timer = setTimeout(() => {
+                this.timer = 0;
+                this.write();
+            }, 400);
         }
     }
     write() {
-        const address = this.live?.address ?? store.source?.address(store.at);
+        if (this.loading) {
+            return;
+        }
+        const address = this.live?.address ?? store.address;
         if (address !== undefined && address !== this.written && location.hash.slice(1) === this.written) {
             this.written = address;
             history.replaceState(null, "", `#${address}`);
@@ -172,6 +159,6 @@ async function begin() {
     if (config.engine === "wasm" && "serviceWorker" in navigator) {
         navigator.serviceWorker.register("offline.js").catch(() => undefined);
     }
-    await new Page(config, new Catalog(store, moments, rules)).open();
+    await new Page(config, new Opener(config, new Catalog(store, moments, rules))).open();
 }
 begin().catch((e) => store.tell(e instanceof Error ? e.message : String(e)));

@@ -16,6 +16,7 @@ export class Menu {
     store;
     box = get("#menu");
     opener;
+    about;
     constructor(store) {
         this.store = store;
         document.addEventListener("pointerdown", (e) => {
@@ -24,6 +25,11 @@ export class Menu {
             }
         });
         this.box.addEventListener("keydown", (e) => this.key(e));
+        store.watch(() => {
+            if (store.frame !== this.about && store.source?.kind !== "live") {
+                this.close();
+            }
+        });
     }
     can(step) {
         return (this.store.frame?.can ?? "").split(" ").includes(step);
@@ -67,6 +73,8 @@ export class Menu {
     }
     open(at, title, text, choices) {
         this.opener = at;
+        this.about = this.store.frame;
+        this.store.held = true;
         const act = this.store.source?.act !== undefined;
         const buttons = choices.map((c) => h("button", {
             type: "button",
@@ -92,6 +100,7 @@ export class Menu {
         }
         const inside = this.box.contains(document.activeElement);
         this.box.hidden = true;
+        this.store.held = false;
         if (inside) {
             this.opener?.focus({ preventScroll: true });
         }

@@ -40,18 +40,13 @@ export class Playground {
     }
 }
 export class Recording {
-    id;
     frames;
     algorithm;
     cost;
     kind = "recording";
-    constructor(id, frames, algorithm, cost) {
-        this.id = id;
+    constructor(frames, algorithm, cost) {
         this.frames = frames;
         this.algorithm = algorithm;
         this.cost = cost;
-    }
-    address(at) {
-        return `${this.id}@${at}`;
     }
 }

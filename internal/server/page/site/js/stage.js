@@ -1,4 +1,5 @@
 import { get, s, still } from "./dom.js";
+import { arrange, within } from "./lanes.js";
 import { hideTip, tip } from "./tip.js";
 import { standing, tone } from "./words.js";
 const ring = 2 * Math.PI;
@@ -15,6 +16,8 @@ export class Stage {
     places = [];
     centreAt = { x: 0, y: 0 };
     size = 30;
+    width = 0;
+    source;
     frame;
     at = -1;
     peers = [];
@@ -32,10 +35,16 @@ export class Stage {
         if (!frame || !source || (!resized && frame === this.frame)) {
             return;
         }
-        const forward = !resized && at === this.at + 1;
+        const forward = !resized && source === this.source && at === this.at + 1;
+        if (source !== this.source) {
+            this.shown.clear();
+            this.letters.replaceChildren();
+            hideTip();
+        }
+        this.source = source;
         this.frame = frame;
         this.at = at;
-        this.arrange(frame.peers.length);
+        this.placePeers(frame.peers.length);
         this.drawLinks(frame);
         this.drawCentre(frame);
         if (this.peers.length !== frame.peers.length) {
@@ -45,8 +54,9 @@ export class Stage {
         frame.peers.forEach((p, i) => this.drawPeer(frame, p, i));
         this.drawLetters(frame, forward, resized);
     }
-    arrange(count) {
+    placePeers(count) {
         const { width, height } = this.svg.getBoundingClientRect();
+        this.width = width;
         this.size = count > 6 || width < 480 ? 24 : 32;
         const start = count === 2 ? ring / 2 : -ring / 4;
         const angles = Array.from({ length: count }, (_, i) => start + (ring * i) / count);
@@ -125,37 +135,43 @@ export class Stage {
         if (p.condition !== "running") {
             parts.push(s("text", { class: "mark", x: r * 0.8, y: -r * 0.6 }, p.condition === "dead" ? "✕" : "❚❚"));
         }
-        parts.push(s("text", { class: "caption", y: r + 20 }, caption(p, this.store.source?.kind === "live")));
+        const below = this.captionBox(p, i);
+        parts.push(s("text", { class: "caption", x: below.x - x, y: r + 20 }, this.caption(p)));
         parts.forEach((part, k) => g.children[k]?.isEqualNode(part) || (g.children[k] ? g.children[k].replaceWith(part) : g.append(part)));
         while (g.children.length > parts.length) {
             g.lastElementChild?.remove();
         }
     }
-    slot(m, behind) {
-        const [a, b] = [this.places[m.from], this.places[m.to]];
-        const age = this.at - m.sent;
-        const part = Math.max(0.12, 0.3 + 0.36 * (1 - Math.exp(-age / 5)) - 0.09 * behind);
-        const length = Math.hypot(b.x - a.x, b.y - a.y) || 1;
-        const aside = 11;
-        return {
-            x: a.x + (b.x - a.x) * part - ((b.y - a.y) / length) * aside,
-            y: a.y + (b.y - a.y) * part + ((b.x - a.x) / length) * aside,
-        };
+    caption(p) {
+        return caption(p, this.store.source?.kind === "live");
+    }
+    captionBox(p, i) {
+        const width = 7.2 * this.caption(p).length;
+        return { x: within(this.places[i].x, width, this.width), y: this.places[i].y + this.size + 16, width, height: 14 };
+    }
+    slots(frame, messages, dots) {
+        const obstacles = frame.peers.flatMap((p, i) => [
+            { ...this.places[i], width: 1.7 * this.size, height: 1.7 * this.size },
+            this.captionBox(p, i),
+        ]);
+        const travellers = messages.map((m) => ({
+            link: `${m.from} ${m.to}`,
+            from: this.places[m.from],
+            to: this.places[m.to],
+            age: this.at - m.sent,
+            width: dots ? 16 : widthOf(m),
+            height: dots ? 16 : 20,
+        }));
+        return arrange(travellers, obstacles, this.width);
     }
     drawLetters(frame, forward, resized) {
         const time = still() || resized ? 0 : forward ? Math.min(600, this.store.pace * 0.85) : 160;
-        this.letters.classList.toggle("dots", frame.messages.length > this.svg.clientWidth / 45);
-        const before = new Map();
+        const dots = this.letters.classList.toggle("dots", frame.messages.length > this.width / 45);
+        const messages = visible(frame.messages);
+        const slots = this.slots(frame, messages, dots);
         const left = new Set(this.shown.keys());
-        for (const m of frame.messages) {
-            const link = `${m.from} ${m.to}`;
-            const behind = before.get(link) ?? 0;
-            before.set(link, behind + 1);
-            if (behind >= queueMax) {
-                continue;
-            }
+        for (const [k, m] of messages.entries()) {
             let g = this.shown.get(m.id);
-            const to = this.slot(m, behind);
             if (!g) {
                 g = this.letter(m);
                 this.shown.set(m.id, g);
@@ -166,7 +182,7 @@ export class Stage {
                 }
             }
             g.classList.toggle("late", m.late === true);
-            move(g, to, time);
+            move(g, slots[k], time);
             left.delete(m.id);
         }
         for (const id of left) {
@@ -183,7 +199,7 @@ export class Stage {
         }
     }
     letter(m) {
-        const width = 14 + 6.4 * m.kind.length;
+        const width = widthOf(m);
         const names = this.frame?.peers.map((p) => p.name) ?? [];
         const text = `${m.kind} from ${names[m.from]} to ${names[m.to]}${m.says ? `, ${m.says}` : ""}. Why: ${m.why}.`;
         const g = s("g", { class: `letter ${tone(m)}`, tabindex: 0, role: "button", "aria-label": text, "data-message": m.id });
@@ -192,6 +208,15 @@ export class Stage {
         tip(g, () => text);
         return g;
     }
+}
+const widthOf = (m) => 14 + 6.4 * m.kind.length;
+function visible(messages) {
+    const counts = new Map();
+    return messages.filter((m) => {
+        const count = (counts.get(`${m.from} ${m.to}`) ?? 0) + 1;
+        counts.set(`${m.from} ${m.to}`, count);
+        return count <= queueMax;
+    });
 }
 function press(g, act) {
     let down = false;

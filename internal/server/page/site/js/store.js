@@ -2,17 +2,22 @@ export class Store {
     source;
     at = 0;
     playing = false;
+    held = false;
     programs = true;
     pace = 700;
     notice = "";
     story;
     watchers = [];
     last = Promise.resolve();
+    stops = 0;
     get frame() {
         return this.source?.frames[this.at];
     }
     get end() {
         return (this.source?.frames.length ?? 1) - 1;
+    }
+    get address() {
+        return this.story ? `${this.story.name}@${this.at}` : this.source?.address?.(this.at);
     }
     watch(watcher) {
         this.watchers.push(watcher);
@@ -23,7 +28,7 @@ export class Store {
         }
     }
     show(source, at, notice = "", story) {
-        this.playing = false;
+        this.stop();
         this.source = source;
         this.at = Math.max(0, Math.min(at, source.frames.length - 1));
         this.notice = notice;
@@ -35,8 +40,12 @@ export class Store {
         this.changed();
     }
     go(at) {
-        this.playing = false;
+        this.stop();
         this.move(at);
+    }
+    stop() {
+        this.playing = false;
+        this.stops++;
     }
     move(at) {
         this.at = Math.max(0, Math.min(at, this.end));
@@ -52,16 +61,23 @@ export class Store {
             this.move(this.at + 1);
             return true;
         }
+        const stops = this.stops;
         let grown = false;
         await this.alone(async () => {
             grown = (await source.grow?.(this.programs)) ?? false;
+            if (grown && this.source === source) {
+                this.story = undefined;
+            }
+            if (stops !== this.stops || this.held) {
+                this.changed();
+            }
+            else if (grown) {
+                this.move(this.at + 1);
+            }
+            else if (!this.notice) {
+                this.tell(this.whyEnded());
+            }
         });
-        if (grown && this.source === source) {
-            this.move(this.at + 1);
-        }
-        else if (!grown && !this.notice) {
-            this.tell(this.whyEnded());
-        }
         return grown;
     }
     whyEnded() {
@@ -80,6 +96,9 @@ export class Store {
         }
         await this.alone(async () => {
             await source.act?.(this.at, step);
+            if (this.source !== source) {
+                return;
+            }
             this.story = undefined;
             if (source.kind !== "live") {
                 this.move(this.at + 1);
@@ -88,7 +107,7 @@ export class Store {
     }
     alone(work) {
         this.last = this.last.then(work).catch((e) => {
-            this.playing = false;
+            this.stop();
             this.tell(e instanceof Error ? e.message : String(e));
         });
         return this.last;
@@ -103,18 +122,19 @@ export class Store {
         }
         this.playing = true;
         this.changed();
-        while (this.playing) {
+        const stops = this.stops;
+        while (stops === this.stops) {
             const begun = performance.now();
-            if (!(await this.step())) {
-                break;
+            const goesOn = this.held || (await this.step());
+            if (!goesOn && stops === this.stops) {
+                this.pause();
             }
             await new Promise((resume) => setTimeout(resume, Math.max(0, this.pace - (performance.now() - begun))));
         }
-        this.pause();
     }
     pause() {
         if (this.playing) {
-            this.playing = false;
+            this.stop();
             this.changed();
         }
     }
