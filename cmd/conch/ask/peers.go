@@ -36,6 +36,11 @@ func (o *viewOptions) runPeers(cmd *cobra.Command, c *client.Client) error {
 	if o.watch {
 		on := newScreen(out)
 		return again(cmd, c, c.WatchPeers, func(s conch.Status) error {
+			if s.Silent != "" {
+				exit.Warn(cmd, "%s, so this may be out of date", s.Silent)
+				on.last = "-" // The next answer is shown even if it is the same.
+				return nil
+			}
 			if o.json {
 				return o.encode(out, show.RollOf(&s, time.Now()))
 			}
