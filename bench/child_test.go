@@ -39,6 +39,8 @@ func TestMain(m *testing.M) {
 		err = waitersChild(os.Stdin, os.Stdout)
 	case "holders":
 		err = holdersChild(os.Stdin, os.Stdout)
+	case "readers":
+		err = readersChild(os.Stdin, os.Stdout)
 	case "voter":
 		err = voterChild(os.Stdin, os.Stdout)
 	case "programs":

@@ -56,7 +56,7 @@ func answerCommands(in io.Reader, out io.Writer, do func(command string) error, 
 		if err != nil {
 			return err
 		}
-		stat, err := os.ReadFile("/proc/self/stat")
+		cpu, err := ownCPU()
 		if err != nil {
 			return err
 		}
@@ -64,15 +64,24 @@ func answerCommands(in io.Reader, out io.Writer, do func(command string) error, 
 		if err != nil {
 			return err
 		}
-		_, afterName, _ := strings.Cut(string(stat), ") ")
-		ticks := field(afterName, 11) + field(afterName, 12) // These are the user and system times.
-		c.At, c.CPU, c.Written = time.Now(), time.Duration(ticks)*10*time.Millisecond, field(string(traffic), 3)
+		c.At, c.CPU, c.Written = time.Now(), cpu, field(string(traffic), 3)
 		c.Descriptors, c.Counts = float64(len(open)), count()
 		if err := json.NewEncoder(out).Encode(c); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// ownCPU returns the CPU time that this process has used.
+func ownCPU() (time.Duration, error) {
+	stat, err := os.ReadFile("/proc/self/stat")
+	if err != nil {
+		return 0, err
+	}
+	_, afterName, _ := strings.Cut(string(stat), ") ")
+	ticks := field(afterName, 11) + field(afterName, 12) // These are the user and system times.
+	return time.Duration(ticks) * 10 * time.Millisecond, nil
 }
 
 // field returns the number that is word i of a text.
