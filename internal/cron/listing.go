@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/conchlock/conch/internal/cron/cronplan"
 	"github.com/conchlock/conch/view"
 )
 
@@ -12,11 +13,13 @@ import (
 type listing struct {
 	minute time.Time
 	jobs   view.Jobs
+
+	replacement *cronplan.Replacement // what the list means for the new lines of the shift's file; often nil
 }
 
 // listJobs returns the cluster's jobs. All callers in one minute share the first good answer, because a new
 // file may have a thousand lines that ask.
-func (t *shift) listJobs(ctx context.Context, minute time.Time) (view.Jobs, error) {
+func (t *shift) listJobs(ctx context.Context, minute time.Time) (listing, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 
@@ -25,20 +28,20 @@ func (t *shift) listJobs(ctx context.Context, minute time.Time) (view.Jobs, erro
 	case last = <-t.listing:
 		defer func() { t.listing <- last }()
 	case <-ctx.Done():
-		return view.Jobs{}, fmt.Errorf("cannot list the jobs: %w", ctx.Err())
+		return listing{}, fmt.Errorf("cannot list the jobs: %w", ctx.Err())
 	}
 	if last.minute.Equal(minute) {
-		return last.jobs, nil
+		return last, nil
 	}
 
 	jobs, err := t.Client.Jobs(ctx, "")
 	if err != nil {
-		return view.Jobs{}, fmt.Errorf("cannot list the jobs: %w", err)
+		return listing{}, fmt.Errorf("cannot list the jobs: %w", err)
 	}
 	if jobs.Stale { // It may lack a pause.
-		return view.Jobs{}, fmt.Errorf("cannot list the jobs: %s", jobs.Incomplete)
+		return listing{}, fmt.Errorf("cannot list the jobs: %s", jobs.Incomplete)
 	}
 
-	last = listing{minute, jobs}
-	return jobs, nil
+	last = listing{minute, jobs, cronplan.FindReplacement(t.file, jobs)}
+	return last, nil
 }

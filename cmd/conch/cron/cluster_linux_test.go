@@ -82,12 +82,7 @@ func measureMinutes(b *testing.B, lines int) {
 	active.Await("this machine is active")
 	standby, starts := second.conch("cron shop tab"), filepath.Join(m.dir, "starts")
 	usage := func() (cpu, written float64) {
-		for _, p := range []*child.Process{active, standby, m.peer, second.peer, third.peer} {
-			for field := range 4 { // Its own time and that of its children, in hundredths of a second.
-				cpu += m.proc(p.Process.Pid, "stat", ")", 11+field) / 100
-			}
-		}
-		return cpu, third.written()
+		return m.cpuSeconds(active, standby, m.peer, second.peer, third.peer), third.written()
 	}
 	const margin = 2 * time.Second
 	due := time.Now().Add(5 * margin).Truncate(time.Minute).Add(time.Minute)
@@ -140,6 +135,65 @@ func BenchmarkScaleRunningJob(b *testing.B) {
 
 	m.must(runner.Process.Signal(syscall.SIGQUIT))
 	runner.Exits(0)
+}
+
+// BenchmarkScaleRunnerStart measures the CPU time for each line from the start of a runner until all lines
+// of its new crontab are declared, with three voters. It should not depend on the number of lines.
+func BenchmarkScaleRunnerStart(b *testing.B) {
+	for _, lines := range []int{100, 1000} {
+		b.Run(fmt.Sprint("lines=", lines), func(b *testing.B) { measureStart(b, lines) })
+	}
+}
+
+func measureStart(b *testing.B, lines int) {
+	var text strings.Builder
+	notDue := time.Now().UTC().Add(12 * time.Hour).Format("4 15 * * *")
+	for i := range lines {
+		fmt.Fprintf(&text, "%s true %d\n", notDue, i)
+	}
+
+	var atRunner, atPeers float64
+	for b.Loop() {
+		m, second, third := newVoters(b)
+		m.write(text.String())
+		before := m.cpuSeconds(m.peer, second.peer, third.peer)
+		runner := m.conch("cron shop tab")
+		runner.Await("this machine is active")
+		m.awaitRest(runner)
+
+		atRunner += m.cpuSeconds(runner)
+		atPeers += m.cpuSeconds(m.peer, second.peer, third.peer) - before
+		list, err := m.client.Jobs(b.Context(), "")
+		if m.must(err); len(list.Jobs) < lines {
+			b.Fatalf("%d of %d lines are declared:\n%s", len(list.Jobs), lines, runner.Printed())
+		}
+		m.stop(runner)
+	}
+	b.ReportMetric(1e6*atRunner/float64(b.N*lines), "runner-cpu-us/line")
+	b.ReportMetric(1e6*atPeers/float64(b.N*lines), "peers-cpu-us/line")
+}
+
+// awaitRest returns when a process has used no CPU time for a while. To ask the peer instead would add to
+// the peer's CPU time.
+func (m *machine) awaitRest(p *child.Process) {
+	used := m.cpuSeconds(p)
+	for range time.Tick(500 * time.Millisecond) {
+		before := used
+		used = m.cpuSeconds(p)
+		if used == before {
+			return
+		}
+	}
+}
+
+// cpuSeconds returns the CPU time of processes, and of their children that have ended.
+func (m *machine) cpuSeconds(processes ...*child.Process) (sum float64) {
+	for _, p := range processes {
+		for field := range 4 { // The kernel counts hundredths of a second.
+			sum += m.proc(p.Process.Pid, "stat", ")", 11+field) / 100
+		}
+	}
+	return sum
 }
 
 // written returns the bytes that the peer has written to files: all that it has passed to write calls, less
