@@ -23,15 +23,22 @@ type cluster struct {
 }
 
 // start starts the servers and the clients. The cluster has to be stopped even after an error.
-func (s system) start(trip time.Duration) (c *cluster, err error) {
+func (s system) start(trip time.Duration) (*cluster, error) {
+	c, err := s.startServers(trip)
+	if err != nil {
+		return c, err
+	}
+	return c, c.connect(perProcess, 0)
+}
+
+// startServers is start without the clients.
+func (s system) startServers(trip time.Duration) (c *cluster, err error) {
 	c = &cluster{system: s, network: newNetwork(trip), figures: map[string][]float64{}}
 	if c.dir, err = os.MkdirTemp("", "rivals"); err != nil {
 		return c, err
 	}
-	if c.servers, c.at, err = s.serve(c.dir, c.network); err != nil {
-		return c, err
-	}
-	return c, c.connect(perProcess, 0)
+	c.servers, c.at, err = s.serve(c.dir, c.network)
+	return c, err
 }
 
 func (c *cluster) stop() {

@@ -4,8 +4,9 @@
 //	cd bench/rivals && go run .
 //
 // Servers and clients are processes of their own, on loopback, where proxies add round trips of
-// 1 ms and 40 ms. A service that is not installed (PostgreSQL, redis-server, Debian's zookeeper) is
-// left out. If a large benchmark fails, as it can on a slow machine, its rows say so.
+// 1 ms and 40 ms. A service or a client that is not installed is left out: PostgreSQL, redis-server,
+// Debian's zookeeper, etcdctl, and a python3 with psycopg and redis-py. If a large benchmark fails,
+// as it can on a slow machine, its rows say so.
 package main
 
 import (
@@ -44,6 +45,7 @@ func run(args []string) error {
 	only := f.String("only", "", "measure these services alone, with commas between them, and leave the page as it is")
 	apart := f.Duration("apart", -1, "measure with this round trip alone (0, 1ms or 40ms), and leave the page as it is")
 	onlyLarge := f.Bool("large", false, "measure the large clusters alone, and leave the page as it is")
+	onlyOutsiders := f.Bool("outsiders", false, "measure the Python packages and the commands alone, and leave the page as it is")
 	rounds := f.Int("rounds", 3, "how often each scenario runs")
 	length := f.Duration("length", time.Second, "how long a scenario runs")
 	page := f.String("page", "../../docs/internals/benchmarks.md", "the page that has the table")
@@ -58,6 +60,11 @@ func run(args []string) error {
 		return nil
 	}
 	b := &bench{rounds: *rounds, length: *length, systems: systems()}
+	if *onlyOutsiders {
+		tables, err := b.outsiders()
+		fmt.Print(tables)
+		return err
+	}
 	if *only != "" {
 		b.systems = nil
 		for name := range strings.SplitSeq(*only, ",") {
@@ -83,7 +90,11 @@ func run(args []string) error {
 	if *only != "" || *apart >= 0 {
 		return nil
 	}
-	return rewrite(*page, tables.String()+scale(runScale)+"\n"+b.notes(all[0].clusters))
+	outsiders, err := b.outsiders()
+	if err != nil {
+		return err
+	}
+	return rewrite(*page, tables.String()+outsiders+"\n"+scale(runScale)+"\n"+b.notes(all[0].clusters))
 }
 
 // numbers parses arguments that are numbers.

@@ -47,19 +47,33 @@ func quantile(times []time.Duration, q float64) time.Duration {
 	return times[min(len(times)-1, int(q*float64(len(times))))]
 }
 
+// A table is Markdown with a column for each cluster.
+type table struct {
+	clusters []*cluster
+	text     strings.Builder
+}
+
+func newTable(title string, clusters []*cluster) *table {
+	t := &table{clusters: clusters}
+	t.add(title, func(c *cluster) string { return c.name })
+	fmt.Fprintf(&t.text, "|---|%s\n", strings.Repeat("---|", len(clusters)))
+	return t
+}
+
+// add adds a row, unless all its cells are empty.
+func (t *table) add(first string, cell func(c *cluster) string) {
+	var cells []string
+	for _, c := range t.clusters {
+		cells = append(cells, cell(c))
+	}
+	if strings.Join(cells, "") != "" {
+		fmt.Fprintf(&t.text, "| %s | %s |\n", first, strings.Join(cells, " | "))
+	}
+}
+
 // table is what was measured, as Markdown: the median of the rounds, and their range. All
 // times are divided by the same floor, so that the order of the services is that of their times.
 func (d *distance) table() string {
-	var t strings.Builder
-	line := func(first string, cell func(c *cluster) string) {
-		var cells []string
-		for _, c := range d.clusters {
-			cells = append(cells, cell(c))
-		}
-		if strings.Join(cells, "") != "" {
-			fmt.Fprintf(&t, "| %s | %s |\n", first, strings.Join(cells, " | "))
-		}
-	}
 	if len(d.floor) == 0 {
 		return ""
 	}
@@ -67,15 +81,14 @@ func (d *distance) table() string {
 	if d.trip > 0 {
 		title = fmt.Sprintf("%d ms apart", d.trip.Milliseconds())
 	}
-	line(fmt.Sprintf("%s: a round trip takes %s µs", title, spread(d.floor, float64(time.Microsecond))), func(c *cluster) string { return c.name })
-	fmt.Fprintf(&t, "|---|%s\n", strings.Repeat("---|", len(d.clusters)))
+	t := newTable(fmt.Sprintf("%s: a round trip takes %s µs", title, spread(d.floor, float64(time.Microsecond))), d.clusters)
 	for _, figure := range times {
-		line(figure+", in round trips", func(c *cluster) string { return c.cell(figure, median(d.floor)) })
+		t.add(figure+", in round trips", func(c *cluster) string { return c.cell(figure, median(d.floor)) })
 	}
 	for _, figure := range others {
-		line(figure, func(c *cluster) string { return c.cell(figure, 1) })
+		t.add(figure, func(c *cluster) string { return c.cell(figure, 1) })
 	}
-	return t.String()
+	return t.text.String()
 }
 
 // notes says on what the services ran, and what they promise.
