@@ -13,12 +13,13 @@ import (
 func TestReleasedServicesGetNoMethods(t *testing.T) {
 	t.Parallel()
 	want := map[string]string{
-		"Locks":   "Open KeepAlive Watch Close Acquire Cancel Release Recall SetNote Begin Fail Complete Remember Downgrade Ticket Resume AllowReservations Reserve",
-		"Members": "Invite InviteClient InviteLimitedClient List Revoke Remove Leave",
-		"Peers":   "Get Watch",
-		"Records": "ListJobs Forget PauseJob ResumeJob Prune GetNote PutNote Backup Restore",
-		"Views":   "Get Watch Ask End",
-		"Voters":  "Get Change",
+		"HoldHistory": "Holds",
+		"Locks":       "Open KeepAlive Watch Close Acquire Cancel Release Recall SetNote Begin Fail Complete Remember Downgrade Ticket Resume AllowReservations Reserve",
+		"Members":     "Invite InviteClient InviteLimitedClient List Revoke Remove Leave",
+		"Peers":       "Get Watch",
+		"Records":     "ListJobs Forget PauseJob ResumeJob Prune GetNote PutNote Backup Restore",
+		"Views":       "Get Watch Ask End",
+		"Voters":      "Get Change",
 	}
 	got := make(map[string]string)
 	declaration := regexp.MustCompile(`(?m)^\s*(service|rpc)\s+(\w+)`)

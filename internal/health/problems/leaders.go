@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/text/labelparts"
+	"github.com/conchlock/conch/internal/text/lockname"
 	"github.com/conchlock/conch/view"
 )
 
 const (
 	// LeadFailures follows a leader's name in the name of a second lock. For a while after each failure of its
 	// command, conch lead shares that lock, with the cause as its label.
-	LeadFailures = ".lead-failures"
+	LeadFailures = lockname.LeadFailures
 	// SteadyLead is how long a leader's command must run to count as working.
 	SteadyLead = 10 * time.Minute
 	// manyFailures is how many recent failures are a problem. A single one is an ordinary takeover.

@@ -37,7 +37,7 @@ func (lateStep) ReserveInStep(context.Context, string, algo.Token, reservation.C
 func TestQueuedAcquireNoticesItsStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := lateStep{new(store), time.Now().Add(201 * time.Second)}
-		err := Owner{NewAgent(s, nil, "test"), "x", "me"}.Acquire(t.Context(), locker.Request{}, length)
+		err := Owner{Agent: NewAgent(s, nil, "test"), Lock: "x", Name: "me"}.Acquire(t.Context(), locker.Request{}, length)
 		if late := time.Since(s.begins); err != nil || late < 0 || late > 5*time.Second {
 			t.Errorf("got %v, %s after the step began", err, late)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/peer/holdlog"
 	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/sys/statedir"
 )
@@ -81,7 +82,11 @@ func Abandon(dir, name string) error {
 	}
 	k.State = Removed
 	defer tidy(Directory(dir))
-	return k.write(Directory(dir))
+	if err := k.write(Directory(dir)); err != nil {
+		return err
+	}
+	_ = holdlog.Delete(holdlog.Dir(dir)) // A peer that still runs does that again, and so does a start in another cluster.
+	return nil
 }
 
 // Reuse sets the keys and the state aside under names with this ending.

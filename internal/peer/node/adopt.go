@@ -176,6 +176,7 @@ func (n *Node) relink() (absent []algo.PeerName) {
 			links.Expel(name)
 			n.mu.Lock()
 			delete(n.peers, name)
+			n.cfg.History.Removed(string(name))
 		case !p.up && !n.member(name) && (!p.found || p.suspected != ""):
 			absent = append(absent, name)
 		}

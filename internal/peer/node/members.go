@@ -70,6 +70,7 @@ func (n *Node) Leave(name algo.PeerName, why string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.peers, name)
+	n.cfg.History.Removed(string(name))
 	n.move()
 }
 

@@ -18,6 +18,9 @@ const MaxLen = 200
 // Probe names a lock that nobody takes. A client watches it to learn which peers answer.
 const Probe = "conch.unused-lock-for-probes"
 
+// LeadFailures follows a leader's name in the name of the lock whose shared holds report the failures of its command.
+const LeadFailures = ".lead-failures"
+
 // Normal returns the one spelling of a name that can be typed in several ways which look
 // alike:
 //

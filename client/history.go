@@ -1,0 +1,31 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"connectrpc.com/connect/v2"
+
+	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/rpc/viewcodec"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
+	"github.com/conchlock/conch/view"
+)
+
+// Holds returns who has held a lock, or all locks that the client may see, and why each hold ended. It is
+// what conch history shows. The peer asks all others, and waits a few seconds for those that are slow.
+//
+// Not every hold is recorded, so read the gaps and the notes of the result before you conclude that nobody
+// held a lock. The error wraps errors.ErrUnsupported if the peer runs a release without a history.
+func (c *Client) Holds(ctx context.Context, q view.HoldsQuery) (view.Holds, error) {
+	r := &conchv1.HoldsRequest{Lock: q.Lock, Since: viewcodec.EncodeTime(q.Since), Until: viewcodec.EncodeTime(q.Until)}
+	answer, err := ask(ctx, c, conchv1connect.NewHoldHistoryClient, conchv1connect.HoldHistoryClient.Holds, r)
+	if connect.CodeOf(err) == connect.CodeUnimplemented {
+		return view.Holds{}, fault.Errorf(errors.ErrUnsupported, "the peer runs a release before 0.15, which keeps no history: upgrade it, or ask another peer")
+	}
+	if err != nil {
+		return view.Holds{}, err
+	}
+	return viewcodec.DecodeHolds(answer), nil
+}

@@ -1,0 +1,41 @@
+package lock
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/cmdjob"
+	"github.com/conchlock/conch/internal/sys/command"
+)
+
+// explain tells conch history why the locks are about to be released.
+func (h *held) explain(reason string) {
+	for _, hold := range h.each {
+		cmdjob.Explain(hold, reason)
+	}
+}
+
+// releaseReason says why a command's locks are released, or returns "" if it has simply done its work. Peers
+// store the text, so it has nothing of the command line or the output.
+func (o *lockOptions) releaseReason(ctx context.Context, r command.Result) string {
+	switch {
+	case r.Lost && len(o.share.and) > 0:
+		return "one of its locks was lost, so the command was stopped"
+	case r.Lost:
+		return "the lease was not renewed in time, so the command was stopped"
+	case r.Aborted:
+		return "the command failed its health checks"
+	case r.TimedOut:
+		return "the command ran for longer than --max-time"
+	case r.Told, r.Ours, exit.Told(ctx):
+		return "it was told to stop"
+	case r.Err != nil:
+		return "the command could not be started"
+	case r.Signal != 0:
+		return fmt.Sprintf("the command was ended by signal %d", r.Signal)
+	case r.Code != 0, o.service:
+		return fmt.Sprintf("the command exited with code %d", r.Code)
+	}
+	return ""
+}

@@ -1,0 +1,15 @@
+package cmdjob
+
+import (
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/sys/env"
+)
+
+// Explain gives conch history the reason for the Unlock that follows. An empty reason says nothing.
+func Explain(h *conch.Hold, reason string) {
+	inner, _ := env.Open(new(conch.Mutex)).Parts(h)
+	if e, ok := inner.(locker.Explainer); ok && reason != "" {
+		e.Explain(reason, true)
+	}
+}

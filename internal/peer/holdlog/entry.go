@@ -1,0 +1,112 @@
+// Package holdlog is the history of holds, which conch history shows.
+//
+// Each peer appends the holds that go through it to files in its directory (Log.Add). The peer that is
+// asked reads the logs of all peers (Log.Read), and joins their entries into holds (Cluster.Holds).
+//
+// No decision depends on the history, so it gives way to everything else: no caller waits for its disk, and it
+// drops entries rather than grow. Whatever it may lack, it reports as a gap.
+//
+// docs/reference/history.md describes the format of the files.
+package holdlog
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/conchlock/conch/internal/jobs/reservation"
+	"github.com/conchlock/conch/internal/text/lockname"
+)
+
+const (
+	// MinLength is how long a program's plain hold must last to be recorded although it is released cleanly.
+	MinLength = 10 * time.Second
+	// RoutineLength is how long a hold may last and still be routine.
+	RoutineLength = time.Minute
+)
+
+// Unrecorded ends every answer.
+const Unrecorded = "Not recorded: holds that a program released within 10s, except leaders and reservations."
+
+// Event is what an entry reports.
+type Event string
+
+// These events are about a hold. The first four are also values of view.Outcome.
+const (
+	Held     Event = "held"
+	Released Event = "released"
+	Lost     Event = "lost"
+	Forced   Event = "forced"
+	// LetGo means that the hold has ended at this peer, and may go on at another.
+	LetGo Event = "let go"
+	// Died is never stored. It replaces Held in an Answer if the peer has restarted since. At is then the
+	// time of that restart.
+	Died Event = "died"
+)
+
+// These events are about the log itself.
+const (
+	begun   Event = "begun" // the first line of each file
+	started Event = "started"
+	stopped Event = "stopped"
+	dropped Event = "dropped" // The queue had no room for the entries from Since to At.
+	removed Event = "removed" // Peer has left the cluster.
+)
+
+// Entry is a line of a file. An entry about the end of a hold repeats all that is known about the hold, so
+// it does not need the entry about the start.
+type Entry struct {
+	At    time.Time `json:"ts"`
+	Event Event     `json:"event"`
+	Run   uint64    `json:"run"` // the peer's incarnation
+
+	Lock   string    `json:"lock,omitempty"`
+	Token  uint64    `json:"token,omitempty"`
+	Move   uint64    `json:"move,omitempty"` // as in algo.Ticket; it orders the peers of a hold
+	Kind   string    `json:"kind,omitempty"`
+	Label  string    `json:"label,omitempty"`
+	Host   string    `json:"host,omitempty"`
+	Peer   string    `json:"peer,omitempty"` // where a reservation began
+	Since  time.Time `json:"since,omitzero"` // when the hold began, at any peer
+	Reason string    `json:"reason,omitempty"`
+
+	Format int      `json:"format,omitempty"` // of begun
+	Owner  *Owner   `json:"of,omitempty"`     // of begun
+	Peers  []string `json:"peers,omitempty"`  // of started: the other peers
+
+	// Routine entries have files of their own, so that they cannot push the others out.
+	Routine bool `json:"-"`
+}
+
+// Owner says whose history a file has.
+type Owner struct {
+	Peer    string `json:"peer"`
+	Cluster string `json:"cluster"`
+	ID      uint64 `json:"id,omitempty"` // algo.Configuration.Cluster, if the cluster pins keys
+}
+
+// These values of view.Hold.Kind do not come from Kind.
+const (
+	Reservation = "reservation" // Any peer may record its end.
+	Step        = "step"
+)
+
+// Kind returns view.Hold.Kind for a hold with a share as in view.Holder.
+func Kind(share string, leads bool) string {
+	switch {
+	case leads:
+		return "leader"
+	case share == "1":
+		return "reader"
+	}
+	return cmp.Or(share, "lock")
+}
+
+// isInternal reports whether Conch itself takes a hold, which protects nothing.
+func isInternal(e *Entry) bool {
+	reportsFailure := e.Kind == "reader" && strings.HasSuffix(e.Lock, lockname.LeadFailures)
+	return reportsFailure || reservation.IsLine(e.Lock)
+}
+
+// isEnd reports whether an event ends a hold at every peer.
+func (e Event) isEnd() bool { return e == Released || e == Lost || e == Forced }

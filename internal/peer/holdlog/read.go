@@ -1,0 +1,251 @@
+package holdlog
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/view"
+)
+
+const (
+	// readTime is how long a peer waits for its disk, to read its history.
+	readTime = 3 * time.Second
+	// crashTime is how far before its last entry a peer that has died may lack holds. It covers MinLength, and
+	// the lines that a power cut can cost.
+	crashTime = time.Minute
+)
+
+var errHangs = errors.New("the disk does not answer")
+
+// Answer is what one peer has recorded. Its times are by that peer's clock.
+type Answer struct {
+	Now  time.Time
+	Gaps []view.Gap
+	// RoutineFrom is since when the routine entries are complete. It is zero if they reach back as far as the others.
+	RoutineFrom time.Time
+	NoneKept    bool // The peer has no state directory.
+	// Failure says why the latest entries are only in the peer's memory. It is empty if they are on its disk.
+	Failure string
+	// Entries has the last entry of each hold, and of each time that a hold has moved to the peer. Those
+	// that have no end come first, and then the latest.
+	Entries []Entry
+}
+
+// Read returns the holds of a lock, or of all locks, that began no later than until, unless that is zero.
+func (l *Log) Read(ctx context.Context, lock string, until time.Time) (Answer, error) {
+	if l == nil {
+		return Answer{Now: time.Now(), NoneKept: true}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTime)
+	defer cancel()
+	select {
+	case l.disk <- struct{}{}:
+	case <-ctx.Done():
+		return Answer{}, errHangs
+	}
+
+	r := reader{self: l.cfg.Owner.Peer, run: l.cfg.Run, lock: lock, until: until}
+	done := make(chan error, 1)
+	go func() {
+		defer func() { <-l.disk }()
+		done <- l.feed(&r)
+	}()
+	select {
+	case err := <-done:
+		return r.finish(), err
+	case <-ctx.Done():
+		return Answer{}, errHangs
+	}
+}
+
+// feed gives a reader all entries, from the files and from the queue. The caller has l.disk.
+func (l *Log) feed(r *reader) error {
+	r.stays, r.lastSeen = make(map[stayID]Entry), make(map[uint64]time.Time)
+	if err := l.check(); err != nil {
+		return err
+	}
+	for _, name := range allFiles() {
+		text, err := l.cfg.Files.Read(name)
+		if err != nil {
+			return err
+		}
+		r.readFile(text, name == routineFile || name == routineFile+older)
+	}
+
+	l.mu.Lock()
+	queue, failure := append(slices.Clone(l.queue), l.dropped), l.failure
+	l.mu.Unlock()
+	for _, e := range queue {
+		r.take(e)
+	}
+	if failure != nil {
+		r.answer.Failure = failure.Error()
+	}
+	return nil
+}
+
+// stayID names the time that a hold has spent at one peer without a move.
+type stayID struct {
+	lock        string
+	token, move uint64
+}
+
+// reader turns entries into an Answer.
+type reader struct {
+	self  string
+	run   uint64 // the present incarnation
+	lock  string
+	until time.Time
+
+	answer        Answer
+	stays         map[stayID]Entry
+	begins        time.Time            // of the oldest file for entries that are not routine
+	routineBegins time.Time            // likewise, for routine entries
+	lastSeen      map[uint64]time.Time // by incarnation
+	marks         []Entry              // The entries about the log itself, in order.
+}
+
+func (r *reader) gap(peer string, from, to time.Time, reason string) {
+	r.answer.Gaps = append(r.answer.Gaps, view.Gap{Peers: []string{peer}, From: from, To: to, Reason: reason})
+}
+
+func (r *reader) readFile(text []byte, routine bool) {
+	name, _ := json.Marshal(r.lock) // It cannot fail for a string.
+	damaged := false
+	for line := range bytes.Lines(text) {
+		// Parsing takes most of the time, so whole lines about other locks are skipped.
+		isAboutHold := bytes.Contains(line, []byte(`"lock":`)) && bytes.HasSuffix(line, []byte("}\n"))
+		if r.lock != "" && !damaged && isAboutHold && !bytes.Contains(line, name) {
+			continue
+		}
+
+		e := Entry{Routine: routine}
+		if err := json.Unmarshal(line, &e); err != nil {
+			damaged = true
+			continue
+		}
+		if damaged {
+			r.gap(r.self, time.Time{}, e.At, "a line of its history is damaged")
+		}
+		damaged = false
+		r.take(e)
+	}
+	if damaged {
+		r.gap(r.self, time.Time{}, time.Time{}, "the last line of its history is damaged")
+	}
+}
+
+func (r *reader) take(e Entry) {
+	r.lastSeen[e.Run] = latest(r.lastSeen[e.Run], e.At)
+	switch {
+	case e.Event == begun && e.Routine:
+		r.routineBegins = cmp.Or(r.routineBegins, e.At)
+	case e.Event == begun:
+		r.begins = cmp.Or(r.begins, e.At)
+		r.marks = append(r.marks, e)
+	case e.Lock == "":
+		r.marks = append(r.marks, e)
+	case r.lock != "" && e.Lock != r.lock:
+	case !r.until.IsZero() && e.Since.After(r.until):
+	default:
+		r.takeHold(e)
+	}
+}
+
+// takeHold keeps the end of a stay rather than its start, which may be in a file that is read later.
+func (r *reader) takeHold(e Entry) {
+	id := stayID{e.Lock, e.Token, e.Move}
+	earlier, known := r.stays[id]
+	if known && e.Event == Held && earlier.Event != Held {
+		e, earlier = earlier, e
+	}
+	e.Host = cmp.Or(e.Host, earlier.Host) // The end of a reservation may lack it.
+	r.stays[id] = e
+}
+
+func (r *reader) finish() Answer {
+	r.answer.Now = time.Now()
+	begins, routineBegins := cmp.Or(r.begins, r.answer.Now), cmp.Or(r.routineBegins, r.answer.Now)
+	r.gap(r.self, time.Time{}, begins, "its history begins then")
+	if routineBegins.After(begins) {
+		r.answer.RoutineFrom = routineBegins
+	}
+	r.findGaps()
+
+	list := slices.Collect(maps.Values(r.stays))
+	for i, e := range list {
+		if e.Event == Held && e.Run != r.run && e.Kind != Reservation {
+			list[i].Event, list[i].At = Died, r.restartAfter(&e)
+		}
+	}
+	end := func(e Entry) time.Time {
+		if e.Event == Held {
+			return r.answer.Now
+		}
+		return e.At
+	}
+	slices.SortFunc(list, func(a, b Entry) int { return cmp.Or(end(b).Compare(end(a)), cmp.Compare(b.Token, a.Token)) })
+	r.answer.Entries = list
+	return r.answer
+}
+
+// findGaps reads from the marks when the peer has not recorded all holds, and which peers are gone.
+func (r *reader) findGaps() {
+	var previous Entry // the latest mark that shows whether the peer ran
+	var peers []string // that the latest start has listed, and that were not removed since
+	for _, e := range r.marks {
+		switch e.Event {
+		case dropped:
+			r.gap(r.self, e.Since, e.At, "its disk was full or too slow")
+		case removed:
+			r.gap(e.Peer, time.Time{}, e.At, whyRemoved)
+			peers = slices.DeleteFunc(peers, func(p string) bool { return p == e.Peer })
+		case started:
+			r.compareRuns(&previous, &e)
+			for _, p := range peers {
+				if !slices.Contains(e.Peers, p) {
+					r.gap(p, time.Time{}, e.At, whyRemoved)
+				}
+			}
+			previous, peers = e, slices.Clone(e.Peers)
+		case stopped:
+			previous = e
+		case begun: // The start of a run that has begun the oldest file may have been pushed out.
+			if previous.Event == "" {
+				previous = e
+			}
+		}
+	}
+}
+
+const whyRemoved = "it has left the cluster, and has taken its history along"
+
+// compareRuns finds the gap between a start and the mark before it.
+func (r *reader) compareRuns(previous, start *Entry) {
+	if previous.Event == "" || previous.Run == start.Run {
+		return
+	}
+	lastSeen := r.lastSeen[previous.Run]
+	if previous.Event != stopped {
+		r.gap(r.self, lastSeen.Add(-crashTime), start.At, "it died in that time, and may not have recorded its last holds")
+	}
+	if start.Run != previous.Run+1 {
+		r.gap(r.self, lastSeen, start.At, "it was started in that time, but recorded nothing, as a release before 0.15 does")
+	}
+}
+
+// restartAfter returns when the peer has started after the incarnation that wrote an entry.
+func (r *reader) restartAfter(e *Entry) time.Time {
+	for _, m := range r.marks {
+		if m.Run > e.Run {
+			return m.At
+		}
+	}
+	return r.answer.Now
+}
