@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 )
 
 // disk is what a fence does with files. It is small so that a test can stand in
@@ -17,7 +18,7 @@ type disk interface {
 	// read returns what is in a file.
 	read(path string) ([]byte, error)
 	// create opens a new, empty file; one that is there is removed. It gets the
-	// permission bits of the file like, or perm if that is not there.
+	// permission bits, owner and group of the file like, or perm if that is not there.
 	create(path, like string, perm fs.FileMode) (sink, error)
 	// rename puts a file in the place of another.
 	rename(from, to string) error
@@ -75,14 +76,49 @@ func (osDisk) create(path, like string, perm fs.FileMode) (sink, error) {
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm) // exclusive: it follows no link
 	if err != nil {
-		return nil, err
+		return nil, explainOpen(path, err)
 	}
+
 	if info, err := os.Stat(like); err == nil {
 		if err := f.Chmod(info.Mode().Perm()); err != nil {
 			return nil, errors.Join(err, f.Close())
 		}
+		copyOwner(f, info)
+	} else if guarded, isSidecar := strings.CutSuffix(path, tempSuffix); isSidecar {
+		shareWithWriters(f, guarded)
 	}
 	return f, nil
+}
+
+// shareWithWriters lets the other writers of a guarded file use a new file of its fence, whatever
+// the user and the umask of this process are. If there is no guarded file, as in a Directory, the
+// writers are those of the directory.
+func shareWithWriters(f *os.File, guarded string) {
+	model, err := os.Stat(guarded)
+	if err != nil {
+		model, err = os.Stat(filepath.Dir(guarded))
+	}
+	if err != nil {
+		return
+	}
+
+	sameGroup := copyOwner(f, model)
+	groupWrites := model.Mode()&0o020 != 0
+	if info, err := f.Stat(); err == nil && sameGroup && groupWrites {
+		_ = f.Chmod(info.Mode().Perm() | 0o060) // This process can use the file either way.
+	}
+}
+
+// explainOpen adds the likely cure to the error of opening a file of a fence.
+func explainOpen(path string, err error) error {
+	_, missing := os.Lstat(path)
+	switch {
+	case errors.Is(missing, fs.ErrNotExist):
+		return fmt.Errorf("%w; the directory %s must be writable, because the fence is in it", err, filepath.Dir(path))
+	case missing == nil && errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("%w; every writer needs this file, so give it to their user or group with chown and chmod", err)
+	}
+	return err
 }
 
 func (osDisk) rename(from, to string) error { return os.Rename(from, to) }
@@ -107,15 +143,22 @@ func (osDisk) lock(path string, wait bool) (unlock func(), ok bool, err error) {
 func lockFile(path string, wait bool, open func(string, int, fs.FileMode) (*os.File, error), take func(*os.File, bool) (bool, error)) (unlock func(), ok bool, err error) {
 	f, err := open(path, os.O_RDWR, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		f, err = open(path, os.O_RDWR|os.O_CREATE, 0o666) // before umask: a group that writes together locks together
+		// With O_EXCL, only a file that this call has made is given away.
+		f, err = open(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666) // before umask: a group that writes together locks together
+		if err == nil {
+			shareWithWriters(f, strings.TrimSuffix(path, lockSuffix))
+		} else if errors.Is(err, fs.ErrExist) {
+			f, err = open(path, os.O_RDWR, 0)
+		}
 	}
+
 	var readOnly error
 	if err != nil {
 		readOnly = err
 		f, err = open(path, os.O_RDONLY, 0)
 	}
 	if err != nil {
-		return nil, false, cmp.Or(readOnly, err)
+		return nil, false, explainOpen(path, cmp.Or(readOnly, err))
 	}
 	ok, err = take(f, wait)
 	if err != nil && readOnly != nil {

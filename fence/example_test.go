@@ -137,7 +137,7 @@ func ExampleHolder_WriteFile() {
 	fmt.Println(err)
 	// Output:
 	// true
-	// fence: lock "nightly-report": token 32 is refused, because token 33 was seen: that hold has ended, and others have held the lock since; lock again, read the data again, and write with the new token
+	// fence: lock "nightly-report": token 32 is refused, because token 33 was seen: that hold has ended, and others have held the lock since; lock again, read the data again, and write with the new token. If new holds are refused, too, the fence was probably copied from another cluster with its data: stop all writers and reset it, see docs/fence.md#if-a-fence-refuses-every-write
 }
 
 // A command under "conch lock" finds its hold in the environment.

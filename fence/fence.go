@@ -81,10 +81,13 @@ type StaleError struct {
 	Highest Token  // the smallest token that is accepted, or at least one larger than Token
 }
 
-// Error names the lock and both tokens, and says what to do.
+// Error names the lock and both tokens, and says what to do. A fence cannot tell a late hold
+// from a new one of another cluster, so the text covers both.
 func (e *StaleError) Error() string {
 	return fmt.Sprintf("fence: lock %q: token %d is refused, because token %d was seen: that hold has ended, and others have held the lock since; "+
-		"lock again, read the data again, and write with the new token", e.Lock, e.Token, e.Highest)
+		"lock again, read the data again, and write with the new token. "+
+		"If new holds are refused, too, the fence was probably copied from another cluster with its data: "+
+		"stop all writers and reset it, see docs/fence.md#if-a-fence-refuses-every-write", e.Lock, e.Token, e.Highest)
 }
 
 // Is reports whether target is ErrStale.

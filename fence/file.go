@@ -30,6 +30,10 @@ const (
 // PATH.fence has an entry for each lock used with the file, normally just one, and all
 // entries are written at once.
 //
+// Both files get the owner and group of the guarded file or, if that does not exist yet, of
+// its directory. If that group may write there, it may also read and write both files. They
+// keep their owner, group and permission bits, as the file of WriteFile does.
+//
 // Every program that writes the file must do so through the fence. The programs must
 // run on one machine, or use a network file system that passes flock to its server. NFS
 // on Linux does, for users who may write PATH.fence.lock. This was only tested with an
@@ -96,7 +100,8 @@ func (f *File) Do(ctx context.Context, lock string, token Token, write func() er
 // WriteFile is like os.WriteFile, but fenced and atomic. Readers see either the old or
 // the new content, complete, even after a crash. When WriteFile returns nil, the new
 // content is on disk. An existing file keeps its permission bits, and a new one gets
-// perm, before umask. The file belongs to the user that wrote it last.
+// perm, before umask. The file also keeps its owner and group, as far as the process may
+// set them: only root can keep another user as the owner.
 //
 // An error that wraps none of this package's errors may come from the write itself. The
 // file then has its old content or, if only the last sync failed, the new one.
@@ -239,7 +244,7 @@ func (k *keeper) read(path string) (map[string]Token, error) {
 		return make(map[string]Token), nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("fence: %w", err)
+		return nil, fmt.Errorf("fence: %w", explainOpen(path, err))
 	}
 	known, err := parseSidecar(text)
 	if err != nil {
@@ -284,7 +289,7 @@ func (k *keeper) enter(ctx context.Context, path, lock string) (leave func(), er
 	}
 	if err != nil {
 		left()
-		return nil, fmt.Errorf("fence: the directory of the guarded file must be writable, because the fence is in it: %w", err)
+		return nil, fmt.Errorf("fence: %w", err)
 	}
 	return func() { unlock(); left() }, nil
 }

@@ -33,7 +33,7 @@ var mistakes = []struct{ what, test, in, old, new string }{
 
 	{"files: the lock is let go of before the write", "StoresWaiting", "keeper.do", "defer leave()", "leave()"},
 	{"files: only this process is kept out", "StoresWaiting", "flock", "how := syscall.LOCK_EX", "how := syscall.LOCK_SH"},
-	{"files: what is locked is open for reading only", "LockOnNFS", "lockFile", "open(path, os.O_RDWR, 0)", "open(path, os.O_RDONLY, 0)"},
+	{"files: what is locked is open for reading only", "LockOnNFS", "lockFile", ":= open(path, os.O_RDWR, 0)", ":= open(path, os.O_RDONLY, 0)"},
 	{"files: the check comes after the write", "Stores", "keeper.do", "\tif err := k.raise(path, h, elsewhere); err != nil {\n\t\treturn err\n\t}\n", "\tdefer k.raise(path, h, elsewhere)\n"},
 	{"files: the token is read before the lock", "StoresWaiting", "keeper.do", "\tleave, err := k.enter(ctx, path, h.lock)\n", "\tif err := k.raise(path, h, 0); err != nil {\n\t\treturn err\n\t}\n\tleave, err := k.enter(ctx, path, h.lock)\n"},
 	{"files: who gave up enters all the same", "LateLockIsReleased", "keeper.await", "if o := <-entered; o.err == nil {", "if o := <-entered; o.err != nil {"},
