@@ -27,7 +27,8 @@ func TestMain(m *testing.M) {
 
 // ask locks x, and says until when it holds it.
 func ask(addr string, alone bool) any {
-	c, err := client.Dial(context.Background(), client.Config{Addr: addr, TTL: time.Hour, Alone: alone})
+	addr, eager := strings.CutPrefix(addr, "eager ")
+	c, err := client.Dial(context.Background(), client.Config{Addr: addr, TTL: time.Hour, Alone: alone, Eager: eager})
 	if err != nil {
 		return err
 	}

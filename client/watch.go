@@ -20,8 +20,8 @@ import (
 // Watch calls tell with the result of Look, and again whenever it changes. See conch.Peer.Watch.
 //
 // If the peer fails, falls silent or loses its majority, Watch goes on at another one that answers.
-// If it knows nothing new, it repeats the last view within 5 seconds, as Incomplete. That view lists
-// its own Peer as Silent, and all its holders are Silent.
+// If it knows nothing new, it repeats the last view within 5 seconds. That view is Incomplete, all its
+// holders are Silent, and View.IsStale reports true.
 //
 // It returns when ctx ends, when the client is closed (conch.ErrClosed), or when tell returns
 // an error, which Watch then returns. It returns ErrNoPeer if it cannot connect to any peer at the

@@ -5,13 +5,14 @@ import contextlib
 import json
 import signal
 import socket
+import types
 
 import pytest
 from peers import LONG, until
 from proxy import lose_call
 
 import conch
-from conch._features import _candidacy
+from conch._features import _candidacy, _leaders
 
 
 def view(cluster, at):
@@ -129,6 +130,50 @@ def test_a_watch_outlives_its_peer(new_cluster, connect):
         watcher.close()
         with pytest.raises(conch.Closed):
             next(leaders)
+
+
+def test_a_watch_says_that_its_only_peer_is_frozen(new_cluster, connect, background):
+    cluster = new_cluster("abc")
+    watcher, candidate = connect(cluster.addr["a"]), connect(cluster.addr["b"])
+    with candidate.lock("x") as hold:
+        leaders = filter(None, watcher.watch_leader("x"))
+        assert not next(leaders).silent
+        cluster.signal("a", signal.SIGSTOP)
+        try:
+            frozen = background(next, leaders).result(10)
+        finally:
+            cluster.signal("a", signal.SIGCONT)
+        assert (frozen.token, frozen.silent) == (hold.token, True)
+        assert next(leader for leader in leaders if not leader.silent).token == hold.token
+
+
+def _view(**lock):
+    return {"view": {"locks": [lock]}}
+
+
+LED = _view(holder={"peer": "a", "token": "7"})
+
+
+@pytest.mark.parametrize(
+    ("views", "expected"),
+    [
+        ([_view(), LED], ["led", "silent", "led"]),
+        ([_view(lapsing={"peer": "a"})] * 5 + [_view(), LED], ["led", "silent", "led"]),
+        ([_view()] * 3, ["led", "silent", "nobody"]),
+        ([_view(lapsing={"peer": "a", "dead": True})], ["led", "nobody"]),
+        ([LED, _view()], ["led", "nobody"]),
+    ],
+)
+def test_a_new_stream_keeps_a_leader_that_may_be_moving(monkeypatch, views, expected):
+    told, time = [], 0.0
+    monkeypatch.setattr(_leaders, "now", lambda: time)
+    session, follower = types.SimpleNamespace(is_silent=bool), _leaders._Follower(told.append)
+    follower.receive(session, LED)
+    follower.interrupt()
+    for view in views:
+        time += 0.6
+        follower.receive(session, view)
+    assert [("silent" if h.silent else "led") if h else "nobody" for h in told] == expected
 
 
 def test_a_peer_that_is_cut_off_does_not_say_that_nobody_leads(new_cluster, connect):

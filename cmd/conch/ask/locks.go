@@ -124,7 +124,14 @@ var errOutdated = errors.New("the state of the job is out of date")
 func (o *viewOptions) follow(ctx context.Context, c *client.Client, tell func(sight) error) error {
 	for {
 		current, outdate := context.WithCancelCause(ctx)
-		timer := time.AfterFunc(math.MaxInt64, func() { outdate(errOutdated) })
+		timer := time.AfterFunc(math.MaxInt64, func() {
+			// Only a watch that has had a view can say that its peer is silent.
+			for retry := exit.NewRetry(); current.Err() == nil; retry.Wait(current) {
+				if _, err := c.Health(current); err == nil {
+					outdate(errOutdated)
+				}
+			}
+		})
 		err := c.Watch(current, o.lock, func(v view.View) error {
 			seen := o.complete(ctx, c, &v)
 			lasts := seen.lasts()
@@ -170,7 +177,7 @@ func (s sight) jobs() []view.Job { return cmp.Or(s.Jobs, new(view.Jobs)).Jobs }
 
 // complete adds the job to the view of a single lock.
 func (o *viewOptions) complete(ctx context.Context, c *client.Client, v *view.View) sight {
-	if o.lock == "" {
+	if o.lock == "" || v.IsStale() { // A silent peer would only delay the view.
 		return sight{View: v}
 	}
 	return sight{v, jobBeside(ctx, c, o.lock)}
