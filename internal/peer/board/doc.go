@@ -20,6 +20,8 @@
 //   - A lock is lapsing if it has no known holder, but another lease keeps callers out until it ends.
 //     For example, its peer has restarted, or has let the hold go: it has stopped renewing the hold
 //     without releasing it.
+//   - A holder is moving while it is between two peers, so that neither lists it. A [Keeper] keeps
+//     it in the views of a watch, as silent.
 //   - A reservation is in doubt if the reports about all locks cannot tell it from a stale copy. The
 //     board settles the doubt with a view of that lock alone.
 //   - To steer is to bring a [node.Demand] to a holder: to ask for the lock, or to end the hold.
@@ -38,6 +40,7 @@
 //  5. A demand reaches a hold by its token, so it cannot hit a later hold by mistake.
 //  6. Reports and views are paced, so that watching cannot keep a peer from serving its locks.
 //  7. A peer that is no longer a member gets no reports, even if its certificate is still valid.
+//  8. A watch does not drop a holder that may be moving, and does not keep it beyond its lease.
 //
 // # Concurrency
 //
@@ -49,5 +52,6 @@
 //
 // Read [Board.Watch] in board.go, then watch.go for how reports arrive, and merge.go for how they
 // become a view. The files lapsing.go and reserved.go add leases without a holder, and reservations.
+// For a watch, moving.go keeps moving holders, and changes.go decides which views are told.
 // The peer that is asked runs [FollowFor]. Demands begin at [Board.Steer].
 package board
