@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/text/labelparts"
 	"github.com/conchlock/conch/view"
 )
 
@@ -96,5 +97,29 @@ func waitingFor(lock string, place int, l *view.Lock, now time.Time) string {
 	if queue := len(l.Waiters) + l.More; place > 0 && queue > 1 {
 		lock += fmt.Sprintf(" (number %d of %d)", place, queue)
 	}
+
+	// The line is cut at the terminal's edge, so a reader's real obstacle has to come first.
+	if w := writerAhead(place, l); w != nil {
+		writer := cmp.Or(labelparts.On(w.Label, w.Host), "a writer")
+		return fmt.Sprintf("waiting for %s: behind %s, which waits for the whole lock", lock, writer)
+	}
 	return fmt.Sprintf("waiting for %s: %s", lock, l.Explain(now))
+}
+
+// writerAhead returns the waiting writer that alone keeps the reader at this place in the queue out,
+// or nil.
+func writerAhead(place int, l *view.Lock) *view.Waiter {
+	const reader = "1"
+	isReader := place > 0 && place <= len(l.Waiters) && l.Waiters[place-1].Share == reader
+	wouldFit := l.Holder != nil && l.Holder.Share == reader && l.Blocked == ""
+	if !isReader || !wouldFit {
+		return nil
+	}
+
+	for i, w := range l.Waiters[:place-1] {
+		if w.Share == "" {
+			return &l.Waiters[i]
+		}
+	}
+	return nil
 }

@@ -23,6 +23,18 @@ func TestWaitingFor(t *testing.T) {
 	}
 }
 
+func TestReaderWaitsBehindWriter(t *testing.T) {
+	t.Parallel()
+	l := view.Lock{Holder: &view.Holder{Label: "backup", Share: "1"}, Waiters: []view.Waiter{{Label: "prune"}, {Share: "1"}}}
+	const want = "waiting for data (number 2 of 2): behind prune, which waits for the whole lock"
+	if got := waitingFor("data", 2, &l, conchtest.Noon()); got != want {
+		t.Errorf("the reader is told: %s", got)
+	}
+	if got := waitingFor("data", 1, &l, conchtest.Noon()); !strings.Contains(got, ": held by backup") {
+		t.Errorf("the writer is told: %s", got)
+	}
+}
+
 // conch why and a waiting conch lock give the same reason, whatever the state of the lock.
 func TestOneSentenceForEveryWait(t *testing.T) {
 	t.Parallel()

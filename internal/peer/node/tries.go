@@ -21,7 +21,6 @@ var ErrBehind = fmt.Errorf("another caller at this peer waits for peers that are
 // turnsAway returns why a try need not ask, if so. A sharer may fit in beside other sharers.
 func (n *Node) turnsAway(l *lock, share algo.Share) error {
 	whole := func(w *waiter) bool { return w.hold.about.Share.Whole() }
-	down := func(name algo.PeerName) bool { p := n.peers[name]; return p == nil || !p.up }
 	switch {
 	case l == nil:
 		return nil
@@ -29,10 +28,18 @@ func (n *Node) turnsAway(l *lock, share algo.Share) error {
 		return ErrBusy
 	case !share.Whole() && !slices.ContainsFunc(l.waiters, whole):
 		return nil
-	case slices.ContainsFunc(n.missing(l), down) || n.abstains():
+	case n.waitsForAbsent(l):
 		return ErrBehind
+	case !share.Whole():
+		return fault.Wait{Text: largeWaiter(l.waiters)}.Wrap(ErrBusy)
 	}
 	return ErrBusy
+}
+
+// waitsForAbsent reports whether a lock's open request waits for peers that are down or abstain.
+func (n *Node) waitsForAbsent(l *lock) bool {
+	down := func(name algo.PeerName) bool { p := n.peers[name]; return p == nil || !p.up }
+	return slices.ContainsFunc(n.missing(l), down) || n.abstains()
 }
 
 // abstains reports whether this peer grants nothing for now.
@@ -61,5 +68,10 @@ func (n *Node) taken(o *algo.Output) {
 // giveWay ends a try that is answered.
 func (n *Node) giveWay(w *waiter, holder algo.PeerName) error {
 	_ = n.abandon(w, fault.ErrTaken) // The answer says more than the peers that it waits for.
-	return fault.Wait{Peers: []string{string(holder)}, Text: "held through peer " + string(holder)}.Wrap(fault.ErrTaken)
+
+	text := "held through peer " + string(holder)
+	if w.hold.about.Share.Of == algo.Many {
+		text += "; a writer holds the lock, or waits for it first"
+	}
+	return fault.Wait{Peers: []string{string(holder)}, Text: text}.Wrap(fault.ErrTaken)
 }
