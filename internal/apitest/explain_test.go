@@ -2,9 +2,11 @@ package apitest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -61,6 +63,70 @@ func TestWaitIsExplained(t *testing.T) {
 					t.Errorf("cut off: %s", got)
 				}
 				c.Heal()
+			})
+		})
+	}
+}
+
+// A reader that gives up hears of the waiting writer, and not of the reader that holds the lock.
+func TestReaderIsToldOfWriter(t *testing.T) {
+	t.Parallel()
+	for writerAt, want := range map[string]string{"a": "prune.* waits for the whole lock", "b": "a writer"} {
+		t.Run("the writer is at "+writerAt, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := conchtest.New(t, 3)
+				holdOf(t, c.Peer("a").RWMutex("data").RLocker().With(conch.WithLabel("backup")))
+				go func() { _, _ = c.Peer(writerAt).Mutex("data").Lock(t.Context(), conch.WithLabel("prune")) }()
+				<-time.After(time.Second)
+
+				for _, reader := range []*conch.RWMutex{c.Peer("a").RWMutex("data"), c.Client("a").RWMutex("data")} {
+					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+					_, waited := reader.RLock(ctx)
+					cancel()
+					_, tried := reader.TryRLock(t.Context())
+
+					for _, err := range []error{waited, tried} {
+						if text := fmt.Sprint(err); !regexp.MustCompile(want).MatchString(text) || strings.Contains(text, "backup") {
+							t.Errorf("the reader is told: %s", text)
+						}
+					}
+				}
+			})
+		})
+	}
+}
+
+// The cause of a loss has no advice that only the author of a client can follow.
+func TestLossHasNoWordsOfProtocol(t *testing.T) {
+	t.Parallel()
+	protocol := regexp.MustCompile(`ticket|higher move|resume|let the hold go|visit|open a new one`)
+	for name, fail := range map[string]func(*conchtest.Cluster){
+		"its peer is cut off": func(c *conchtest.Cluster) { c.Cut("a") },
+		"its peer stops":      func(c *conchtest.Cluster) { c.Stop("a") },
+		"its peer crashes":    func(c *conchtest.Cluster) { c.Crash("a") },
+		"it restarts alone":   func(c *conchtest.Cluster) { c.Crash("b"); c.Crash("c"); c.Restart("a") },
+		"all voters forget it": func(c *conchtest.Cluster) {
+			c.Wipe("a")
+			c.Wipe("b")
+			c.Wipe("c")
+			c.Restart("a")
+			c.Restart("b")
+			c.Restart("c")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := conchtest.New(t, 3)
+				hold := holdOf(t, c.Client("a").Mutex("x"))
+				<-time.After(3 * time.Second)
+
+				fail(c)
+				<-time.After(time.Minute)
+				cause := context.Cause(hold.Context())
+				t.Log(cause)
+				if !errors.Is(cause, conch.ErrLost) || protocol.MatchString(cause.Error()) {
+					t.Errorf("the holder is told: %v", cause)
+				}
 			})
 		})
 	}
