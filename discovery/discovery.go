@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/algo/membership"
 )
 
 // Peers maps the name of each peer of a cluster to its address, HOST:PORT.
@@ -79,6 +80,9 @@ func check(name, addr string, used map[string]string) error {
 	}
 	if err := CheckAddr(addr); err != nil {
 		return fmt.Errorf("peer %s: %w", name, err)
+	}
+	if len(used) >= membership.MaxMembers {
+		return fmt.Errorf("there are more than %d peers, which is the limit of a cluster: run clients instead of peers on some machines", membership.MaxMembers)
 	}
 	if other, taken := used[addr]; taken {
 		return fmt.Errorf("peers %s and %s have the same address %s", other, name, addr)

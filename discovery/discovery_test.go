@@ -13,6 +13,28 @@ import (
 	"github.com/conchlock/conch/internal/testkit/system"
 )
 
+func TestTooManyPeers(t *testing.T) {
+	for n, refused := range map[int]bool{1024: false, 1025: true} {
+		var file strings.Builder
+		var flags []string
+		static := make(discovery.Peers)
+		for i := range n {
+			name, addr := fmt.Sprint("p", i), fmt.Sprint("127.0.0.1:", i+1)
+			fmt.Fprintln(&file, name, addr)
+			flags, static[name] = append(flags, name+"="+addr), addr
+		}
+
+		_, inFile := discovery.Parse("peers.txt", []byte(file.String()))
+		_, inFlags := discovery.Flags(flags).Peers()
+		_, inStatic := discovery.Static(static).Peers()
+		for _, err := range []error{inFile, inFlags, inStatic} {
+			if (err != nil) != refused || (refused && !strings.Contains(err.Error(), "more than 1024 peers")) {
+				t.Errorf("%d peers: %v", n, err)
+			}
+		}
+	}
+}
+
 func TestParse(t *testing.T) {
 	tests := []struct {
 		name, text string

@@ -171,6 +171,31 @@ func TestRestoreOfVersion1(t *testing.T) {
 	})
 }
 
+func TestRestoreStopsAtFirstBadLine(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		lines := strings.SplitAfter(saved(t), "\n")
+		const many = `{"conch_backup":1,"locks":1000000,"token":5}` + "\n"
+		p := threeVoters(t).Peer("a")
+
+		for _, c := range []struct{ start, repeated, want string }{
+			{many, "{}\n", "line 2 is damaged"},
+			{many, `{"lock":"x","memo":"////"}` + "\n", "line 2 is damaged"},
+			{many, lines[1], "line 3 is damaged"},
+			{`{"conch_backup":1,"locks":1,"token":5}` + "\n" + lines[1], lines[2], "line 3 is damaged: the header counts 1"},
+		} {
+			file := strings.NewReader(c.start + strings.Repeat(c.repeated, 1<<20/len(c.repeated)))
+			_, err := p.Restore(t.Context(), file, operator)
+			if !errors.Is(err, conch.ErrBadBackup) || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("%.50q: got %v, want %q", c.repeated, err, c.want)
+			}
+			if read := file.Size() - int64(file.Len()); read > 1<<16 {
+				t.Errorf("%.50q: %d bytes were read", c.repeated, read)
+			}
+		}
+	})
+}
+
 func TestDamagedBackupChangesNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -74,7 +74,7 @@ func readBackup(from io.Reader) (Backup, error) {
 	if failed := lines.Err(); failed != nil && !errors.Is(failed, bufio.ErrTooLong) {
 		return Backup{}, failed
 	}
-	if err = cmp.Or(err, b.Check()); err != nil {
+	if err != nil {
 		return Backup{}, fmt.Errorf("%w: %w", fault.ErrBadBackup, err)
 	}
 	return b, nil
@@ -91,6 +91,7 @@ func compressor(head []byte) string {
 	return ""
 }
 
+// parse stops at the first bad line, so that a damaged file cannot fill the memory.
 func parse(lines *bufio.Scanner) (b Backup, err error) {
 	var h header
 	first := 1 // the number of the line with the header
@@ -105,6 +106,10 @@ func parse(lines *bufio.Scanner) (b Backup, err error) {
 		return b, fmt.Errorf("it has version %d of the format, and this program reads up to version %d: upgrade Conch", h.Version, fileVersion)
 	}
 	b.Token, b.At = h.Token, h.At
+	if err := b.Check(); err != nil {
+		return b, err
+	}
+
 	sum := sha256.New()
 	for number := first + 1; ; number++ {
 		sum.Write(lines.Bytes())
@@ -118,7 +123,14 @@ func parse(lines *bufio.Scanner) (b Backup, err error) {
 		}
 		switch l.Sum {
 		case "":
-			b.Memos = append(b.Memos, Saved{l.Lock, string(l.Memo)})
+			if len(b.Memos) >= h.Locks {
+				return b, fmt.Errorf("line %d is damaged: the header counts %d locks, so the checksum belongs here", number, h.Locks)
+			}
+			saved := Saved{l.Lock, string(l.Memo)}
+			if err := saved.check(b.Memos); err != nil {
+				return b, fmt.Errorf("line %d is damaged: %w", number, err)
+			}
+			b.Memos = append(b.Memos, saved)
 		case hex.EncodeToString(sum.Sum(nil)):
 			return b, checkEnd(lines)
 		default:
