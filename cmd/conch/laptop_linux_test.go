@@ -91,7 +91,8 @@ func TestLaptopHandsInTheAssignment(t *testing.T) {
 		m.says(0, demo, "Verdict: sound.")
 	}
 	m.says(0, explain, "enters with fencing token", "every peer has replied")
-	m.says(0, report+show, "%PDF", "Your Name", "example.org/you/conch", "Ricart and A. K. Agrawala", "Serf finds peers", "Appendix: the logs of run 3")
+	m.says(0, report+show, "%PDF", "Your Name", "example.org/you/conch", "Ricart and A. K. Agrawala", "Serf finds peers", "Appendix: the logs of run 3",
+		"conch peer --name a --algorithm ricart-agrawala", " --peers-file runs/file/peers.txt", "The peers file:", " --peer c=127.", " --join 127.")
 
 	// The next step is relay, with a crash.
 	m.says(0, crash, "Verdict: sound.")

@@ -41,7 +41,7 @@ func Report() *cobra.Command {
 			"--assignment writes a report to hand in instead, of at most ten pages before the logs: how\n" +
 			"to start the system, the requirements, the algorithm, one contended entry, a crash if a run\n" +
 			"has one, and why the algorithm is safe and live. It takes its examples from at most two of\n" +
-			"the runs.\n\n" +
+			"the runs, and warns of each requirement for which no run has evidence.\n\n" +
 			"Equal traces give equal files. If a run has several locks, the report shows the one with\n" +
 			"the most entries, unless --lock names another.",
 		Args: exit.ArgsUpTo(exit.Many, "the directory of a run"),

@@ -43,7 +43,7 @@ func makeReport(t *testing.T, runs []string, flags ...string) (dir string) {
 	for _, run := range runs {
 		args = append(args, filepath.Join(handIn, run))
 	}
-	if code, out, stderr := runConch(t, args...); code != exit.OK || out != "" {
+	if code, out, stderr := runConch(t, args...); code != exit.OK || out != "" || strings.Contains(stderr, "no evidence") {
 		t.Fatalf("exit %d, %s%s", code, out, stderr)
 	}
 	return dir

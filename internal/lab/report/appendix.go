@@ -32,6 +32,7 @@ func (r *run) appendix(d *draft, most int, upkeep bool) error {
 	if r.number == 1 {
 		r.legend(d, upkeep)
 	}
+	r.showSetup(d)
 	arrived, err := r.arrivedUnacknowledged()
 	if err != nil {
 		return err

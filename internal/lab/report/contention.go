@@ -62,6 +62,13 @@ func (r *run) hasClearContention() bool {
 	return len(candidates) > 0 && candidates[0].knownToHolder && r.pastOf(candidates[0]).whole != nil
 }
 
+// showsComparison reports whether the request of a run's example was compared with those that it waited
+// for. The run must have a contended entry.
+func (r *run) showsComparison() bool {
+	e := r.firstContended()[0]
+	return wereCompared(append(r.lock.waitedFor(e), e))
+}
+
 // firstContended returns up to two entries that had to wait, the better example first: the first one
 // whose request a holder knew of, and the first one that was asked for before a holder left by the
 // wall clock. In the second case the holder may have left before the request arrived, so that the logs
@@ -120,10 +127,23 @@ func (a *assignment) turn(x told) string {
 		return text + "First " + order + "."
 	case !algorithm.Primer.Stamps:
 		return text + "First " + order + ". In this algorithm, the stamps do not decide the order."
+	case oldestFirst && !wereCompared(served):
+		return text + "First " + order + ". The logs do not show that the stamps decided this order."
 	case oldestFirst:
 		return text + requests + "The oldest goes first, so " + order + "."
 	}
 	return text + requests + "First " + order + ", so an older request was overtaken."
+}
+
+// wereCompared reports whether each request met the next one at a peer that waited with one of the two.
+func wereCompared(entries []*entry) bool {
+	for i, next := range entries[1:] {
+		e := entries[i]
+		if !slices.Contains(e.rivals, next.stamp) && !slices.Contains(next.rivals, e.stamp) {
+			return false
+		}
+	}
+	return true
 }
 
 // hasEqualTimes reports whether two requests have the same Lamport time.

@@ -13,7 +13,8 @@ import (
 	"github.com/conchlock/conch/internal/trace"
 )
 
-const shipped = "../../../docs/report/"
+// shipped has the runs of the reports that release 0.14 came with.
+const shipped = "testdata/runs/"
 
 // discussion is the section on a contended entry, as a reader sees it.
 type discussion struct {

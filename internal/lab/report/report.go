@@ -27,7 +27,7 @@ type Options struct {
 	Summary    bool              // the summary alone
 	Assignment bool              // the short report to hand in, instead of the summary and the details
 	LogLines   int               // how many lines of logs there are at most; 0: LogLinesDefault
-	Warn       func(text string) // is told of each run that is not known to be sound; may be nil
+	Warn       func(text string) // is told of doubtful runs, and of requirements without evidence; may be nil
 }
 
 // LogLinesDefault is how many lines the appendix has at most, beside those that
@@ -67,7 +67,7 @@ func Compose(dirs []string, o Options) (*document.Document, error) {
 	if len(runs) == 1 {
 		d.Subtitle = append(d.Subtitle, runs[0].what())
 	}
-	d.Subtitle = append(d.Subtitle, o.repository().Plain())
+	d.Subtitle = append(d.Subtitle, o.repository().Plain(), "Composed by conch report from the logs of "+wording.Count(len(runs), "run"))
 	var err error
 	switch {
 	case o.Summary:

@@ -18,6 +18,7 @@ type run struct {
 	number  int    // among the runs of the report, from 1
 	name    string // of its folder
 	verdict *check.Report
+	setup   setup
 	lock    *scannedLock         // the one that is shown; nil if nobody wanted any
 	shown   *entry               // the entry that is told in full; nil if there is none
 	cited   map[history.Pos]bool // the lines that are referred to; files are named as by file
@@ -40,6 +41,9 @@ func readRun(dir string, number int, lock string) (*run, error) {
 		return nil, err
 	}
 	r.scan = scanRun(m)
+	if err := r.readSetup(); err != nil {
+		return nil, err
+	}
 	switch all := r.byEntries(); {
 	case lock != "":
 		if r.lock = r.locks[lock]; r.lock == nil {

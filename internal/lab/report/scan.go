@@ -92,7 +92,8 @@ type entry struct {
 	pos      history.Pos
 	endPos   history.Pos
 
-	knownToHolder bool // its request happened before the exit of another peer
+	knownToHolder bool         // its request happened before the exit of another peer
+	rivals        []algo.Stamp // the requests that reached its peer while it waited
 }
 
 // waited is from request to entry, by the peer's own clock.
@@ -117,7 +118,8 @@ type wish struct {
 	stamp algo.Stamp
 	index uint64 // in the trace of its peer
 
-	knownToHolder bool // it happened before the exit of another peer
+	knownToHolder bool         // it happened before the exit of another peer
+	rivals        []algo.Stamp // the first few requests that have reached its peer since
 }
 
 // scanRun reads a run.
@@ -191,6 +193,10 @@ func (s *scan) request(e *history.Merged) {
 		}
 	case trace.Request:
 		s.lock(e.Lock).requests[e.Who] = wish{seq: s.seq, at: e.At.Add(-e.Waited), pos: e.Pos, stamp: e.Stamp(), index: e.Index}
+	case trace.Receive:
+		if e.Lock != "" && e.Message.Kind == "request" {
+			s.lock(e.Lock).addRival(e)
+		}
 	case trace.Exit:
 		s.lock(e.Lock).markKnown(e)
 	case trace.Cancel:
@@ -255,6 +261,17 @@ func (l *scannedLock) markKnown(exit *history.Merged) {
 	}
 }
 
+// addRival notes a request that a peer receives while its own is open. A request is first sent
+// at the time of its stamp.
+func (l *scannedLock) addRival(e *history.Merged) {
+	const most = 16
+	if w, open := l.requests[e.Who]; open && len(w.rivals) < most {
+		m := e.Message
+		w.rivals = append(w.rivals, algo.Stamp{Time: m.Clock, Peer: m.From, Incarnation: m.ID.Incarnation})
+		l.requests[e.Who] = w
+	}
+}
+
 // giveUp ends the request of a peer, if one is open.
 func (l *scannedLock) giveUp(who int, peer algo.PeerName, at time.Time) {
 	if w, open := l.requests[who]; open {
@@ -268,7 +285,7 @@ func (l *scannedLock) enter(seq int, e *history.Merged) *entry {
 	from := l.requests[e.Who]
 	delete(l.requests, e.Who)
 	x := &entry{peer: e.Peer, token: e.Token, lowest: cmp.Or(e.Lowest, e.Token), share: e.Share, stamp: from.stamp, asked: from.seq, askedAt: from.at, askedPos: from.pos, entered: seq, at: e.At, pos: e.Pos}
-	x.knownToHolder = from.knownToHolder
+	x.knownToHolder, x.rivals = from.knownToHolder, from.rivals
 	if from.seq == 0 {
 		x.askedAt = e.At
 	}

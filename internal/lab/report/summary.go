@@ -61,6 +61,9 @@ func verdictOf(runs []*run) document.Text {
 		if what == "" {
 			what = fmt.Sprintf("All %d runs are sound.", len(runs))
 		}
+		if !slices.ContainsFunc(runs, func(r *run) bool { return r.verdict.Totals.Entries > 0 }) {
+			return say(bold(what), " But nobody entered, so no rule was put to the test.")
+		}
 		alone := " No two peers held the lock at the same time, and "
 		if slices.ContainsFunc(runs, func(r *run) bool { return r.verdict.Totals.Shared > 0 }) {
 			alone = " No lock had more holders than it has room for, and "

@@ -84,8 +84,12 @@ func (c *composer) blocks(blocks []Block, depth int) {
 		case Heading:
 			c.heading(b)
 		case Paragraph:
+			begin := len(c.strips)
 			c.paragraph(b)
 			c.introduce(blocks[i+1:])
+			if lines := c.strips[begin:]; len(lines) <= few && leadsToFigure(blocks, i) {
+				withNext(lines)
+			}
 		case List:
 			c.list(b, depth)
 		case Table:
@@ -105,7 +109,7 @@ func (c *composer) blocks(blocks []Block, depth int) {
 }
 
 // introduce keeps the end of a paragraph with the beginning of what follows, if
-// that is a list, a table, code or what is set off. (A figure has a caption, and is
+// that is a list, a table, code, a log or what is set off. (A figure has a caption, and is
 // so high that this would leave much of a page empty.)
 func (c *composer) introduce(next []Block) {
 	if len(next) == 0 || len(c.strips) == 0 {
@@ -116,11 +120,29 @@ func (c *composer) introduce(next []Block) {
 		if b.Kind != Key {
 			return
 		}
-	case List, Table, Code:
+	case List, Table, Code, Log:
 	default:
 		return
 	}
 	c.strips[len(c.strips)-1].keep = true
+}
+
+// leadsToFigure reports whether a block is all that stands between a heading and a figure, which may
+// have a heading of its own.
+func leadsToFigure(blocks []Block, i int) bool {
+	if !is[Heading](blocks, i-1) {
+		return false
+	}
+	return is[Figure](blocks, i+1) || (is[Heading](blocks, i+1) && is[Figure](blocks, i+2))
+}
+
+// is reports whether there is a block of some type at an index.
+func is[T Block](blocks []Block, i int) bool {
+	if i < 0 || i >= len(blocks) {
+		return false
+	}
+	_, ok := blocks[i].(T)
+	return ok
 }
 
 // text returns a strip for each line of a text.

@@ -123,6 +123,29 @@ func TestIntroductionsStay(t *testing.T) {
 	}
 }
 
+// A heading and its only sentence stay with the figure or the log that they announce.
+func TestHeadingsStayWithFiguresAndLogs(t *testing.T) {
+	for _, announced := range [][]Block{
+		{Figure{Drawing: picture1(), Caption: Words("end")}},
+		{Heading{Level: 3, Text: Words("run")}, Figure{Drawing: picture1(), Caption: Words("end")}},
+		{Log{Lines: []LogLine{{Number: 1, Text: "end"}}}},
+	} {
+		for fill := range 60 {
+			d := &Document{Blocks: []Block{
+				Heading{Level: 1, Text: Words("begin")}, Paragraph{Text: Words(strings.Repeat("fill\n", fill))},
+				Heading{Level: 2, Text: Words("heading")}, Paragraph{Text: Words("sentence")},
+			}}
+			d.Blocks = append(d.Blocks, announced...)
+			for _, p := range laidOut(t, d).pages {
+				has := func(text string) bool { return slices.ContainsFunc(p.runs, func(r run) bool { return r.text == text }) }
+				if has("heading") != has("end") {
+					t.Errorf("after %d lines, a %T is parted from its heading", fill, announced[0])
+				}
+			}
+		}
+	}
+}
+
 // TestPicturesAreSqueezed has pictures that just do not fit onto a page: they
 // become smaller, but none becomes too small to be read.
 func TestPicturesAreSqueezed(t *testing.T) {

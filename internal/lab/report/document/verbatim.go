@@ -129,5 +129,9 @@ func (c *composer) log(l Log) {
 			c.named(strips[from:], LineID(l.ID, line.Number))
 		}
 	}
+	const short = 20 // lines that are not worth splitting
+	if len(strips) <= short {
+		together(strips)
+	}
 	c.put(6, 10, c.named(strips, l.ID)...)
 }

@@ -16,6 +16,7 @@ const (
 )
 
 func ricartAgrawala() *Primer {
+	const machine = "algo/ricartagrawala/machine.go"
 	return &Primer{
 		Title:  "Ricart–Agrawala",
 		Stamps: true,
@@ -44,6 +45,11 @@ func ricartAgrawala() *Primer {
 		Live:   stampsGrow + "No waiting peer holds back its reply to the oldest request, and a holder replies when it leaves.",
 		Source: "G. Ricart and A. K. Agrawala, An Optimal Algorithm for Mutual Exclusion in Computer Networks, 1981.",
 		Code:   "algo/ricartagrawala",
+		Handlers: Handlers{
+			Ask:    Function{machine, "Machine.acquire"},
+			Answer: Function{machine, "Machine.stepRequest"},
+			Enter:  Function{machine, "Machine.stepReply"},
+		},
 		Fields: []string{
 			"RicartAgrawalaRequest ricart_agrawala_request = 10;",
 			"RicartAgrawalaReply ricart_agrawala_reply = 11;",

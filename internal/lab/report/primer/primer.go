@@ -31,6 +31,8 @@ type Primer struct {
 	// Functions names the function that carries out each rule. It is set if the code numbers a longer list
 	// of rules, and the rules of the primer then have letters.
 	Functions []string
+	// Handlers are the algorithm's part of [Primer.Path].
+	Handlers Handlers
 	// Voting is nil unless a peer enters with the votes of a majority.
 	Voting *Voting
 }
@@ -88,6 +90,9 @@ func Of(name string) *Primer {
 	}
 	p := describe()
 	p.Crash, p.Limits = classicCrash, classicLimits
+	if p.Handlers == (Handlers{}) {
+		p.Handlers = handledBy(p.Code+"/machine.go", "Machine.Step")
+	}
 	if variant != "" {
 		p.Title += " (" + variant + ")"
 	}

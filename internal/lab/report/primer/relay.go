@@ -12,6 +12,7 @@ func relay() *Primer {
 			"otherwise, every peer is a voter.) The life of one token is a term. When a lease runs out, the voters start " +
 			"a new term with a new token.",
 		Rules:     relayRules(),
+		Handlers:  handledBy("algo/relay/lock.go", "lock.step"),
 		Functions: []string{"candidate.ask", "Voter.voteFor", "Voter.inquire", "owner.pass", "owner.renew", "lock.expire"},
 		Suits: "Any majority of the voters can grant the lock, so no server is needed (R1). The single token of a term gives " +
 			"safety (R2), and passing it to the oldest request gives liveness (R3), which the leases preserve even if a " +
