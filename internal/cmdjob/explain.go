@@ -6,10 +6,11 @@ import (
 	"github.com/conchlock/conch/internal/sys/env"
 )
 
-// Explain gives conch history the reason for the Unlock that follows. An empty reason says nothing.
-func Explain(h *conch.Hold, reason string) {
+// Explain gives conch history the reason for the Unlock that follows. An empty reason says nothing. The
+// argument lost is as in locker.Ending.
+func Explain(h *conch.Hold, reason string, lost bool) {
 	inner, _ := env.Open(new(conch.Mutex)).Parts(h)
 	if e, ok := inner.(locker.Explainer); ok && reason != "" {
-		e.Explain(reason, true)
+		e.Explain(locker.Ending{Reason: reason, Lost: lost})
 	}
 }

@@ -10,9 +10,9 @@ import (
 )
 
 // explain tells conch history why the locks are about to be released.
-func (h *held) explain(reason string) {
+func (h *held) explain(reason string, lost bool) {
 	for _, hold := range h.each {
-		cmdjob.Explain(hold, reason)
+		cmdjob.Explain(hold, reason, lost)
 	}
 }
 

@@ -1,8 +1,15 @@
 package locker
 
+// Ending says why a hold ends, for the history.
+type Ending struct {
+	Reason string
+	// Lost says that the program has died, or has stopped its work because it was losing the hold. In both
+	// cases, the hold cannot go on at another peer.
+	Lost bool
+}
+
 // Explainer is a Hold whose end the history can give a reason for.
 type Explainer interface {
-	// Explain says why the hold is about to end. Only the first call counts. The argument final says that its
-	// program is certainly out, so that the hold cannot go on at another peer.
-	Explain(reason string, final bool)
+	// Explain says why the hold is about to end. Only the first call counts.
+	Explain(Ending)
 }

@@ -117,7 +117,7 @@ func TestHistorySurvivesTheDeathOfAllPeers(t *testing.T) {
 			"two leader b lost: its program is silent",
 			"three lock c forced: by ann: it hangs",
 			"four leader a unknown: peer a died, and started again at .*",
-			"gap c: it died.*", "gap a: it died.*", "gap b: it died.*")
+			"gap a: it died.*", "gap b: it died.*", "gap c: it died.*")
 	})
 }
 
@@ -129,8 +129,12 @@ func TestOnlyHoldsThatMatterAreRecorded(t *testing.T) {
 		}
 		s.must(s.lock(c, "team", "command", cmdjob.Supervised()).Unlock())
 		explained := s.lock(c, "team", "explained")
-		cmdjob.Explain(explained, "the command exited with code 3")
+		cmdjob.Explain(explained, "the command exited with code 3", false)
 		s.must(explained.Unlock())
+
+		losing := s.lock(c, "team", "losing")
+		cmdjob.Explain(losing, "the command was stopped", true)
+		s.must(losing.Unlock())
 
 		short, long := s.lock(c, "short", "short"), s.lock(s.Peer("b"), "long", "long")
 		failure, err := c.RWMutex("team" + lockname.LeadFailures).RLock(s.t.Context())
@@ -145,6 +149,7 @@ func TestOnlyHoldsThatMatterAreRecorded(t *testing.T) {
 		s.want("c", "",
 			"command lock a released",
 			"explained lock a released: the command exited with code 3",
+			"losing lock a lost: the command was stopped",
 			"long lock b released",
 			"young lock a held")
 	})
@@ -227,6 +232,25 @@ func TestRemovedMemberStaysAGap(t *testing.T) {
 	})
 }
 
+func TestMemberThatLeavesDeletesItsHistory(t *testing.T) {
+	play(t, func(s scene) {
+		d := s.Add("d")
+		s.Settle()
+		s.must(s.lock(d, "customer/ann", "billing", conch.AsLeader()).Unlock())
+		synctest.Wait()
+		files := env.Open(d).Env.History
+		before, _ := files.Read(holdlog.File)
+
+		_, err := d.Leave(s.t.Context(), conch.Request{By: "ann", Reason: "it is sold"})
+		s.must(err)
+		<-d.Done()
+		s.Stop("d")
+		if after, _ := files.Read(holdlog.File); !strings.Contains(string(before), "customer/ann") || len(after) > 0 {
+			s.t.Errorf("before:\n%safter:\n%s", before, after)
+		}
+	})
+}
+
 func TestWipedPeerAdmitsItsGap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -246,7 +270,7 @@ func TestEndsOfReservations(t *testing.T) {
 	play(t, func(s scene) {
 		lease := conch.WithLease(5 * time.Minute)
 		failed := s.lock(s.Client("a"), "job", "failed", lease)
-		cmdjob.Explain(failed, "the command exited with code 3")
+		cmdjob.Explain(failed, "the command exited with code 3", false)
 		s.must(failed.Unlock())
 		s.force("c", s.lock(s.Peer("b"), "job", "forced", lease))
 
@@ -306,7 +330,7 @@ func TestQuerySelectsATime(t *testing.T) {
 		s.match(s.ask("b", view.HoldsQuery{Since: during[1]}), "late lock a released")
 
 		before := s.began.Add(-time.Hour)
-		s.match(s.ask("b", view.HoldsQuery{Since: before, Until: before}), "gap b: its history begins then", "gap a: .*", "gap c: .*")
+		s.match(s.ask("b", view.HoldsQuery{Since: before, Until: before}), "gap a: its history begins then", "gap b: .*", "gap c: .*")
 	})
 }
 

@@ -26,7 +26,7 @@ const (
 )
 
 // Unrecorded ends every answer.
-const Unrecorded = "Not recorded: holds that a program released within 10s, except leaders and reservations."
+const Unrecorded = "Not recorded: holds that were released cleanly within 10s, except leaders, reservations and those of the conch command."
 
 // Event is what an entry reports.
 type Event string
@@ -50,6 +50,7 @@ const (
 	started Event = "started"
 	stopped Event = "stopped"
 	dropped Event = "dropped" // The queue had no room for the entries from Since to At.
+	mended  Event = "mended"  // The line before it was cut short.
 	removed Event = "removed" // Peer has left the cluster.
 )
 

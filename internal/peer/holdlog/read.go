@@ -180,7 +180,7 @@ func (r *reader) finish() Answer {
 
 	list := slices.Collect(maps.Values(r.stays))
 	for i, e := range list {
-		if e.Event == Held && e.Run != r.run && e.Kind != Reservation {
+		if r.diedWithPeer(&e) {
 			list[i].Event, list[i].At = Died, r.restartAfter(&e)
 		}
 	}
@@ -236,14 +236,25 @@ func (r *reader) compareRuns(previous, start *Entry) {
 		r.gap(r.self, lastSeen.Add(-crashTime), start.At, "it died in that time, and may not have recorded its last holds")
 	}
 	if start.Run != previous.Run+1 {
-		r.gap(r.self, lastSeen, start.At, "it was started in that time, but recorded nothing, as a release before 0.15 does")
+		r.gap(r.self, lastSeen, start.At, "it may have run in that time without recording holds, as releases before 0.15 do")
 	}
+}
+
+// diedWithPeer reports whether a stay has no end because its peer has died. An end can also be missing because
+// it was dropped, or was pushed out before a routine start.
+func (r *reader) diedWithPeer(e *Entry) bool {
+	if e.Event != Held || e.Run == r.run || e.Kind == Reservation {
+		return false
+	}
+	hasStopped := slices.ContainsFunc(r.marks, func(m Entry) bool { return m.Event == stopped && m.Run == e.Run })
+	mayBePushedOut := e.Routine && e.At.Before(r.begins)
+	return !hasStopped && !mayBePushedOut
 }
 
 // restartAfter returns when the peer has started after the incarnation that wrote an entry.
 func (r *reader) restartAfter(e *Entry) time.Time {
 	for _, m := range r.marks {
-		if m.Run > e.Run {
+		if m.Run > e.Run && m.Event != mended {
 			return m.At
 		}
 	}

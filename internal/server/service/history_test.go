@@ -20,7 +20,7 @@ func TestHistoryObeysTheRightToSee(t *testing.T) {
 		wide := p.client(client.Config{Credential: p.invite("billing")})
 		for _, lock := range []string{"shop/a", "payroll"} {
 			hold := sure(wide.Mutex(lock).Lock(t.Context(), conch.AsLeader()))(t)
-			cmdjob.Explain(hold, "two\nlines"+strings.Repeat("ä", 500))
+			cmdjob.Explain(hold, "two\nlines"+strings.Repeat("ä", 500), false)
 			if err := hold.Unlock(); err != nil {
 				t.Fatal(err)
 			}

@@ -70,7 +70,7 @@ func decodeChange(r *conchv1.ReserveRequest) (c reservation.Change, err error) {
 		return c, invalid("%v", err)
 	}
 	c.Action, c.Length, c.Final = reservation.Action(r.GetAction()), r.GetLength().AsDuration(), r.GetFinal()
-	c.Reason = reasonOf(r.GetReason())
+	c.Reason, c.Lost = reasonOf(r.GetReason()), r.GetLosing()
 	if c.Final && c.Action != reservation.Remove {
 		return c, invalid("final: leave it out, or use ACTION_REMOVE")
 	}

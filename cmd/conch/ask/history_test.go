@@ -1,0 +1,62 @@
+package ask
+
+import (
+	"errors"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch/cmd/conch/conchtest"
+	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/peer/holdlog"
+	"github.com/conchlock/conch/internal/sys/statedir"
+)
+
+func TestAtNamesAMinuteOrASecond(t *testing.T) {
+	now := time.Date(2027, 1, 5, 9, 30, 0, 0, time.FixedZone("", 3600))
+	for text, want := range map[string]string{
+		"03:00":                  "2027-01-05T02:00:00Z 1m0s",
+		"3:00:15":                "2027-01-05T02:00:15Z 1s",
+		"23:00":                  "2027-01-04T22:00:00Z 1m0s",
+		"2026-12-24 18:00":       "2026-12-24T17:00:00Z 1m0s",
+		"2026-12-24T18:00:01Z":   "2026-12-24T18:00:01Z 1s",
+		"2026-12-24T18:00-05:00": "2026-12-24T23:00:00Z 1m0s",
+	} {
+		from, to, err := parseAt(text, now)
+		if got := from.UTC().Format(time.RFC3339) + " " + (to.Sub(from) + 1).String(); got != want || err != nil {
+			t.Errorf("%s: got %s and %v, want %s", text, got, err, want)
+		}
+	}
+}
+
+func TestHistoryRefusesWrongTimes(t *testing.T) {
+	for line, want := range map[string]string{
+		"history --at yesterday":            "write it as 03:00",
+		"history --at 2999-01-01T03:00":     "in the future",
+		"history --at 03:00 --since 1h":     "use only one",
+		"history --since 0":                 "longer than 0",
+		"history --since 03:00 shop/outbox": "--since",
+	} {
+		conchtest.Refuses(t, program(), line, exit.Misused, want)
+	}
+}
+
+func TestHistoryOfEmptyTimeNamesItsGap(t *testing.T) {
+	_, addr := conchtest.Alone(t)
+	code, out, _ := runConch(t, "history", "--addr", addr, "--at", "2020-01-01 03:00")
+	want := `^No hold is recorded at 2020-01-01 03:00:00 \S+\.\nMISSING: holds through a before .*: its history begins then\nNot recorded: .*\n$`
+	if code != exit.OK || !regexp.MustCompile(want).MatchString(out) {
+		t.Errorf("exit code %d with\n%s", code, out)
+	}
+}
+
+func TestLeaveDeletesTheHistoryOfAStoppedPeer(t *testing.T) {
+	dir := holdlog.Dir(t.TempDir())
+	if err := errors.Join(dir.Append(statedir.KeysFile, []byte("damaged")), dir.Append(holdlog.File, []byte("customer/ann"))); err != nil {
+		t.Fatal(err)
+	}
+	code, _, errs := runConch(t, "leave", "--yes", "--dir", string(dir))
+	if left, _ := dir.Read(holdlog.File); code != exit.OK || len(left) > 0 {
+		t.Errorf("exit code %d, and the history has %q: %s", code, left, errs)
+	}
+}
