@@ -25,7 +25,7 @@ func TestHistoryTellsWhyACommandEnded(t *testing.T) {
 	longtest.Skip(t)
 	_, addr := conchtest.Alone(t)
 	ends := map[string][]string{
-		"released":                                             {"lock", "done", "--", "true"},
+		"released": {"lock", "done", "--", "true"},
 		"released: the command exited with code 3":             {"lead", "crashes", "--", "sh", "-c", "exit 3"},
 		"released: the command ran for longer than --max-time": {"lock", "slow", "--max-time", "1s", "--", "sleep", "100"},
 		"released: the command failed its health checks": {
