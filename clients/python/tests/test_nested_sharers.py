@@ -63,6 +63,19 @@ def test_a_thread_is_warned(one, name, come_between, share, between, wrap):
             assert warned.result()
 
 
+@pytest.mark.parametrize(
+    ("of_client", "of_call"), [("", "a\tb\n"), (" web1\n", ""), ("web1", " "), (" ", "")]
+)
+def test_a_label_that_the_peer_cleans_is_recognized(
+    cluster, connect, name, come_between, of_client, of_call
+):
+    client = connect(cluster.addr["a"], label=of_client)
+    with client.lock(name, shared=True):
+        warned = come_between()
+        with client.lock(name, label=of_call, shared=True):
+            assert warned.result()
+
+
 @each_share
 def test_a_task_is_warned(cluster, name, come_between, share, between):
     async def main():

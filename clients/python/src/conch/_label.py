@@ -18,6 +18,11 @@ def label_or_default(label: str) -> str:
     return default_label() if label in _UNSET else label
 
 
+def one_line(text: str) -> str:
+    """Return a text as the peers show a label: trimmed, with spaces for what cannot be printed."""
+    return "".join(c if c.isprintable() else " " for c in text).strip()
+
+
 def host() -> str:
     """Return the name of this machine or container, which the peers show beside any label."""
     return _shorten(socket.gethostname(), _MAX_HOST)
