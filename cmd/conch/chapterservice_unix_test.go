@@ -110,7 +110,7 @@ func newShell(t *testing.T, env ...string) func(command string) string {
 	}
 }
 
-// Commands in docs/service.md print what it says they do.
+// The calls with curl in docs/internals/protocol.md and in testdata print what these pages say.
 func TestChaptersService(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -124,7 +124,6 @@ func TestChaptersService(t *testing.T) {
 	conchtest.Start(t, "unix:"+socket, "init", "--local", "--dir", dir)
 	conchtest.Wait(t, "the peer", func() bool { return conchtest.Start(t, "unix:"+socket, "status").Wait() == exit.OK })
 	shell := newShell(t, "SOCKET="+socket)
-	keepConsoles(t, "../../docs/service.md", 1, shell)
 	keepConsoles(t, "../../docs/internals/protocol.md", 1, shell)
 	for page, least := range map[string]int{"testdata/session.md": 3, "testdata/service.md": 7} {
 		_, addr := conchtest.Alone(t)
