@@ -64,6 +64,16 @@ func TestNodeExample(t *testing.T) {
 		t.Errorf("the job has run twice:\n%s", again.Printed())
 	}
 
+	// Ctrl-C signals the whole process group. A program that handles it keeps its lock.
+	graceful := exec.Command(node, "--import", `data:text/javascript,process.on("SIGINT", () => {})`, "../../../examples/node/report.mjs", "2")
+	graceful.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	interrupted := child.Start(t, graceful, "PATH="+bin, "CONCH_ADDR="+s.socket(1))
+	interrupted.Await("writing the report")
+	if err := syscall.Kill(-graceful.Process.Pid, syscall.SIGINT); err != nil {
+		t.Fatal(err)
+	}
+	interrupted.Exits(0)
+
 	if code, _, _ := runConch(t, "lock", "nightly-report", "--once", "failed", "--addr", s.socket(1), "--", "false"); code != 1 {
 		t.Fatalf("the failing run exits with %d", code)
 	}
