@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -9,30 +10,78 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
-	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/virtual"
 )
 
-func TestStartThatFailsAfterTheWaitKeepsItsCause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := lockOptions{began: time.Now(), wait: 10 * time.Second, codeNotAcquired: exit.NotAcquired}
-		noRecord := &conch.LockError{Lock: "x", Err: errors.Join(conch.ErrNoRecord, client.ErrPeerFailed)}
+// interruptStart returns a client whose next write hangs. The client then loses its peer for a minute, and
+// its holds with it.
+func interruptStart(t *testing.T) *client.Client {
+	cluster := conchtest.New(t, 1)
+	c := cluster.Client("a")
+	if err := c.Mutex("x").Do(t.Context(), func(context.Context, conch.Token) error { return nil }, conch.Once("yesterday")); err != nil {
+		t.Fatal(err)
+	}
 
-		calls := 0
-		err := o.await(func(bool) error {
-			calls++
-			if time.Since(o.began) >= o.wait {
-				return conch.ErrNotAcquired
-			}
-			<-time.After(6 * time.Second)
-			return noRecord
+	env.Open(cluster).SetDiskFault("a", virtual.Hung)
+	time.AfterFunc(time.Second, func() {
+		cluster.CutClient(c)
+		env.Open(cluster).SetDiskFault("a", virtual.NoFault)
+	})
+	heal := time.AfterFunc(time.Minute, func() { cluster.HealClient(c) })
+	t.Cleanup(func() { heal.Stop() })
+	return c
+}
+
+func TestStartThatLosesItsPeer(t *testing.T) {
+	for _, job := range []string{"--once today --attempts 2", "--once today --attempts 2 --and y"} {
+		t.Run(job+"/asks again", func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				err := waitAsCommand(t.Context(), interruptStart(t), "lock", strings.Fields(job))
+				if took := time.Since(began); err != nil || took < time.Minute {
+					t.Errorf("after %s: %v", took, err)
+				}
+			})
 		})
-		if calls != 2 || !errors.Is(err, conch.ErrNotAcquired) {
-			t.Fatalf("after %d calls: %v", calls, err)
-		}
 
-		text := o.notAcquired(t.Context(), "x", err).Error()
-		if !strings.Contains(text, conch.ErrNoRecord.Error()) {
-			t.Errorf("the message is %q", text)
+		t.Run(job+"/keeps its cause after the wait", func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				err := waitAsCommand(t.Context(), interruptStart(t), "lock", strings.Fields(job+" --wait 2s"))
+				if !errors.Is(err, conch.ErrNotAcquired) || !errors.Is(err, client.ErrPeerFailed) {
+					t.Fatalf("got %v", err)
+				}
+
+				text := new(lockOptions).notAcquired(t.Context(), "x", err).Error()
+				if !strings.Contains(text, conch.ErrNoRecord.Error()) {
+					t.Errorf("the message is %q", text)
+				}
+			})
+		})
+	}
+}
+
+// The command has x and waits for y when it loses its peer.
+func TestLostLockIsTakenAgainBeforeTheCommandStarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 1)
+		c := cluster.Client("a")
+		other, err := cluster.Peer("a").Mutex("y").Lock(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(time.Second, func() { cluster.CutClient(c) })
+		defer time.AfterFunc(time.Minute, func() {
+			cluster.HealClient(c)
+			_ = other.Unlock() // Otherwise the command does not get y.
+		}).Stop()
+
+		if err := waitAsCommand(t.Context(), c, "lock", strings.Fields("--and y --wait 2m")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := cluster.Peer("a").Mutex("x").TryLock(t.Context()); !errors.Is(err, conch.ErrTaken) {
+			t.Errorf("the command does not have x: %v", err)
 		}
 	})
 }

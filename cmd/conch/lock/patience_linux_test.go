@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/client"
+	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/internal/rpc/local"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
@@ -79,5 +81,51 @@ func TestForbiddenSocketIsReported(t *testing.T) {
 	for _, hold := range []string{"", "--lease 5m", "--owner build"} {
 		start(hold).Exits(exit.NoPeer)
 		start(hold + " --wait 6h").Kill()
+	}
+}
+
+// afterWrite calls a function after each write.
+type afterWrite func()
+
+func (f afterWrite) Write(text []byte) (int, error) {
+	f()
+	return len(text), nil
+}
+
+func TestWaitFollowsTheDefaultAddress(t *testing.T) {
+	_, addr := conchtest.Alone(t)
+	t.Setenv(local.AddrEnv, "unix:"+filepath.Join(t.TempDir(), "s"))
+
+	// The default changes as soon as the command has said that it waits.
+	o, cmd := lockOptions{service: true}, new(cobra.Command)
+	cmd.SetContext(t.Context())
+	cmd.SetErr(afterWrite(func() { t.Setenv(local.AddrEnv, addr) }))
+	o.addHolder(cmd)
+
+	o.began = time.Now()
+	c, err := o.dial(t.Context(), cmd, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if c.Addr() != addr {
+		t.Errorf("the client has the address %s, want %s", c.Addr(), addr)
+	}
+}
+
+// The wait outlasts both the command's and the client's limit for an answer.
+func TestLongWaitForASilentPeer(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	socket, err := net.Listen("unix", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+
+	r := conchtest.StartLock(t, "unix:"+path, "x", "--wait", "17s", "--", "true")
+	if code := r.Wait(); code != exit.NoPeer || !strings.Contains(r.Err.String(), exit.ErrStopped.Error()) {
+		t.Errorf("exit code %d, stderr %q", code, r.Err.String())
 	}
 }

@@ -151,26 +151,15 @@ func (h *held) lost() *conch.Hold {
 	return h.Hold
 }
 
-// take acquires a lock, and others with it. With try, it does not wait for their holders.
-func take(ctx context.Context, try bool, first *conch.Mutex, others []*conch.Mutex) (*held, error) {
-	if len(others) > 0 {
-		lockAll := conch.LockAll
-		if try {
-			lockAll = conch.TryLockAll
-		}
-		all, err := lockAll(ctx, append([]*conch.Mutex{first}, others...)...)
-		if err != nil {
-			return nil, err
-		}
-		return &held{all.Hold(first), all.List(), all}, nil
-	}
-	lock := first.Lock
-	if try {
-		lock = first.TryLock
-	}
-	hold, err := lock(ctx)
+// heldAlone returns the result of a call for one lock as a command uses it.
+func heldAlone(hold *conch.Hold, err error) (*held, error) {
 	if err != nil {
 		return nil, err
 	}
 	return &held{hold, []*conch.Hold{hold}, hold}, nil
+}
+
+// heldTogether returns the holds of a command with --and, whose own lock is first.
+func heldTogether(first *conch.Mutex, all *conch.Holds) *held {
+	return &held{all.Hold(first), all.List(), all}
 }

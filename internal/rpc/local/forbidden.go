@@ -32,8 +32,9 @@ func isForbidden(err error) bool {
 // a moment. The zero value is ready for use.
 type Lockout struct{ refusals int }
 
-// lockoutRefusals is how many attempts in a row must be refused. With their pauses, they take about a second.
-const lockoutRefusals = 5
+// lockoutRefusals is how many attempts in a row must be refused. With a client's pauses between
+// them, they take more than half a second.
+const lockoutRefusals = 6
 
 // Confirms takes the result of an attempt to connect. It returns true once for each lockout.
 func (l *Lockout) Confirms(err error) bool {

@@ -25,6 +25,10 @@ type Client struct {
 	Lookup func(ctx context.Context, host string) ([]string, error)
 	// CredentialFile is nil unless the client is one of the command's.
 	CredentialFile *CredentialFile
+	// Waiting, if not nil, makes Dial wait for an absent peer as Lock does. It is told the error whenever
+	// all addresses have failed, and lockedOut once it is certain that the user may not open the socket.
+	// The client stands still during the call.
+	Waiting func(failure error, lockedOut bool)
 }
 
 // CredentialFile is shared by the clients that a command makes one after another. Each begins with the
