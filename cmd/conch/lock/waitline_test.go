@@ -25,7 +25,7 @@ func TestWaitingFor(t *testing.T) {
 
 func TestReaderWaitsBehindWriter(t *testing.T) {
 	t.Parallel()
-	l := view.Lock{Holder: &view.Holder{Label: "backup", Share: "1"}, Waiters: []view.Waiter{{Label: "prune"}, {Share: "1"}}}
+	l := view.Lock{Holder: &view.Holder{Peer: "a", Label: "backup", Share: "1"}, Waiters: []view.Waiter{{Label: "prune"}, {Share: "1"}}}
 	const want = "waiting for data (number 2 of 2): behind prune, which waits for the whole lock"
 	if got := waitingFor("data", 2, &l, conchtest.Noon()); got != want {
 		t.Errorf("the reader is told: %s", got)
