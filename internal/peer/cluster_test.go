@@ -189,7 +189,7 @@ func (c *cluster) change(at, members string) membership.Change {
 func (c *cluster) propose(at string, change membership.Change, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(c.t.Context(), within)
 	defer cancel()
-	_, err := c.node(at).Propose(ctx, change)
+	_, err := c.node(at).Agreement.Propose(ctx, change)
 	return err
 }
 

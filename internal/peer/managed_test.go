@@ -123,7 +123,7 @@ func TestKilledAtEachStep(t *testing.T) {
 					c.Delay(10*time.Millisecond, 10*time.Millisecond)
 					ended, at, change := make(chan error), c.node("a"), c.change("a", "abcd")
 					go func() {
-						_, err := at.Propose(c.t.Context(), change)
+						_, err := at.Agreement.Propose(c.t.Context(), change)
 						ended <- err
 					}()
 					pass(after)

@@ -99,7 +99,7 @@ func TestRemovedMemberStaysOutAfterARestart(t *testing.T) {
 		c.stop("c")
 		c.become("a", "ab")
 		c.start("a")
-		if n := c.node("a"); n.Knows("c") || !n.Excludes("c") || !n.Knows("b") || n.Excludes("b") {
+		if n := c.node("a"); n.Peers.Knows("c") || !n.Agreement.Excludes("c") || !n.Peers.Knows("b") || n.Agreement.Excludes("b") {
 			c.t.Error("a does not tell the member b from the removed c")
 		}
 	})
@@ -109,7 +109,7 @@ func TestFormerMembersAreRemembered(t *testing.T) {
 	run(t, func(c *cluster) {
 		check := func(at, when string) {
 			c.t.Helper()
-			if n := c.node(at); !n.Excludes("c") || n.Excludes("b") || n.Excludes("never-a-member") {
+			if n := c.node(at); !n.Agreement.Excludes("c") || n.Agreement.Excludes("b") || n.Agreement.Excludes("never-a-member") {
 				c.t.Errorf("%s, %s does not refuse exactly the removed c", when, at)
 			}
 		}
@@ -125,7 +125,7 @@ func TestFormerMembersAreRemembered(t *testing.T) {
 		c.works("abd", "abD")
 		check("d", "as a later member")
 		c.install("c", "abc")
-		if c.become("a", "abCD"); c.node("a").Excludes("c") {
+		if c.become("a", "abCD"); c.node("a").Agreement.Excludes("c") {
 			c.t.Error("c is refused after it was added again")
 		}
 	})

@@ -236,7 +236,7 @@ func TestBadInputStoresNothing(t *testing.T) {
 		}
 		c.tries(m, conch.ErrNotReserved, conch.WithOwner("build"))
 		c.releases(m.Reservation("build"), false)
-		if p := c.Peer("a"); env.Open(p).Node.Reserves() || p.Status().Store.Used > 0 {
+		if p := c.Peer("a"); env.Open(p).Node.Agreement.Reserves() || p.Status().Store.Used > 0 {
 			c.t.Error("the cluster has stored something")
 		}
 	})

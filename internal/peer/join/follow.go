@@ -174,7 +174,7 @@ func (m *Member) learnCA(r reply) {
 func (m *Member) learn(c algo.Configuration, replies []reply) (removed bool) {
 	for _, r := range replies {
 		if r.Configuration != nil {
-			m.cluster.Load().Node.Learn(algo.Configuration(*r.Configuration))
+			m.cluster.Load().Node.Agreement.Learn(algo.Configuration(*r.Configuration))
 		}
 		m.learnCA(r)
 		removed = removed || r.excludes(c)

@@ -30,7 +30,7 @@ func (n *Node) Close() error {
 
 	<-n.idle
 	n.memos.work.Wait()
-	n.agreement.follows.Wait()
+	n.peers.Wait()
 	if !first {
 		return nil
 	}

@@ -52,7 +52,7 @@
 // queues and the record of events. Whoever brings an input takes the step itself: a caller, the reader
 // of a link, or the timer's goroutine. A step is short. It only queues messages and memos, and waits
 // for the disk only to raise the ceiling or the floor, or to store a configuration. Transport.Add,
-// Transport.Remove and the methods of [Links] wait for calls of the [Handler], so never call them
+// Transport.Remove and the methods of [contacts.Links] wait for calls of the [Handler], so never call them
 // during a turn. The lock order is in docs/internals/architecture.md.
 //
 // # Where to begin
@@ -65,7 +65,7 @@
 //	holds that move              carried.go, resume.go
 //	memos and their disk         memo.go, records.go, store.go, probe.go
 //	reservations                 visit.go, gate.go
-//	peers and configurations     members.go, agreement.go, adopt.go
+//	peers and configurations     parts.go
 //	a clean stop                 close.go
 //	what views and status show   lockstate.go, listed.go, status.go, lapsing.go
 package node

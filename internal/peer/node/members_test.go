@@ -27,8 +27,8 @@ func openCluster(t *testing.T) *cluster {
 func (c *cluster) meet(name algo.PeerName) {
 	for _, other := range c.names {
 		if other != name {
-			c.nodes[name].Join(other, "told")
-			c.nodes[other].Join(name, "told")
+			c.nodes[name].Peers.Join(other, "told")
+			c.nodes[other].Peers.Join(name, "told")
 		}
 	}
 }
@@ -45,7 +45,7 @@ func TestTakenForGone(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, name := range []algo.PeerName{"a", "b", "c", "e"} {
-				c.nodes[name].Leave("d", "a lie")
+				c.nodes[name].Peers.Leave("d", "a lie")
 			}
 			if back {
 				wait(2 * time.Second)
@@ -86,7 +86,7 @@ func TestComingAndGoing(t *testing.T) {
 				t.Error(err)
 			}
 			for _, name := range []algo.PeerName{"a", "b", "c", "e"} {
-				c.nodes[name].Leave("d", "gone")
+				c.nodes[name].Peers.Leave("d", "gone")
 			}
 			names := func() (list []algo.PeerName) {
 				for _, p := range c.nodes["a"].Status().Peers {
@@ -113,16 +113,16 @@ func TestVotersStay(t *testing.T) {
 	bubble(t, "", func(t *testing.T) {
 		c := openCluster(t)
 		defer c.close()
-		c.nodes["a"].Suspect("b", "a lie")
-		c.nodes["a"].Leave("c", "a lie")
-		c.nodes["a"].Join("a", "itself")
+		c.nodes["a"].Peers.Suspect("b", "a lie")
+		c.nodes["a"].Peers.Leave("c", "a lie")
+		c.nodes["a"].Peers.Join("a", "itself")
 		wait(time.Second)
 		status := c.nodes["a"].Status().Peers
 		if len(status) != 4 || !status[0].Up || status[0].Suspected != "a lie" || !status[1].Up || status[1].Suspected != "a lie" || status[2].Suspected != "" {
 			t.Errorf("a says: %+v", status)
 		}
-		changed := c.nodes["a"].PeersChanged()
-		c.nodes["a"].Join("b", "back")
+		changed := c.nodes["a"].Peers.Changed()
+		c.nodes["a"].Peers.Join("b", "back")
 		select {
 		case <-changed:
 		default:
@@ -133,8 +133,8 @@ func TestVotersStay(t *testing.T) {
 		c := newCluster(t, "relay", 3)
 		defer c.close()
 		wait(time.Second)
-		c.nodes["a"].Leave("c", "a lie")
-		c.nodes["a"].Join("x", "a stranger")
+		c.nodes["a"].Peers.Leave("c", "a lie")
+		c.nodes["a"].Peers.Join("x", "a stranger")
 		if n := len(c.nodes["a"].Status().Peers); n != 2 {
 			t.Errorf("a knows %d peers", n)
 		}

@@ -38,8 +38,7 @@ func (n *Node) receive(from algo.PeerName, incarnation algo.Incarnation, p *Pack
 	n.recordPacket(trace.Receive, from, incarnation, n.self, p, algo.Reason{})
 	switch m := p.Message.(type) {
 	case membership.Presence:
-		n.peers[from].presence.heard = &m
-		n.move()
+		n.peers.Hear(from, m)
 		return
 	case membership.Message:
 		n.agree(membership.Input{Kind: membership.Receive, From: from, Message: m})
@@ -48,7 +47,7 @@ func (n *Node) receive(from algo.PeerName, incarnation algo.Incarnation, p *Pack
 	n.out = n.process.Step(in, n.out[:0])
 	n.carryOut(in)
 	if p.Lock == "" {
-		n.noteVote(from)
+		n.peers.NoteVote(from)
 	}
 }
 
@@ -184,11 +183,11 @@ func (n *Node) send(now algo.Time, o *algo.Output) {
 	n.sent++
 	p := Packet{Number: n.sent, Time: now, Lock: o.Lock, Message: o.Message, Upkeep: o.Upkeep, Late: o.Late}
 	n.recordPacket(trace.Send, n.self, n.cfg.Setup.Incarnation, o.To, &p, o.Why)
-	to := n.peers[o.To]
-	if to == nil || to.link == nil {
+	link, _, _ := n.peers.Link(o.To)
+	if link == nil {
 		panic(fmt.Sprintf("node: %s sends %s to %s, with which there was no contact", n.self, o.Message.Kind(), o.To))
 	}
-	to.link.Send(p)
+	link.Send(p)
 }
 
 // reason puts a reason together if somebody will read it.
@@ -237,6 +236,10 @@ func (n *Node) recordPacket(as trace.Kind, from algo.PeerName, incarnation algo.
 		Upkeep: p.Upkeep,
 		Fields: fields,
 	}
-	expected := as == trace.Drop && (from == n.self && n.expected(to) || to == n.self && n.expected(from))
+	other := from
+	if from == n.self {
+		other = to
+	}
+	expected := as == trace.Drop && n.peers.MayBeAway(other)
 	n.record(trace.Event{Kind: as, Lock: p.Lock, Reason: n.reason(why), Message: &n.message, Expected: expected})
 }

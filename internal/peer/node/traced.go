@@ -77,9 +77,9 @@ func (n *Node) tone(e *trace.Event) {
 	switch {
 	case reservation.IsLine(e.Lock):
 		e.Hidden = true
-	case !n.agreement.config.Reserves():
+	case !n.agreement.Reserves():
 	case e.Message != nil, e.Kind == trace.Note && e.Token == 0:
-		visitedHere := n.visited[e.Lock] && (!n.votes(n.self) || n.locks[e.Lock] != nil)
+		visitedHere := n.visited[e.Lock] && (!n.agreement.Votes(n.self) || n.locks[e.Lock] != nil)
 		_, _, reserved := n.cfg.Gate.Timer(e.Lock)
 		e.Quiet = visitedHere || reserved
 	case e.Hidden:

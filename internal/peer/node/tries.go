@@ -38,7 +38,7 @@ func (n *Node) turnsAway(l *lock, share algo.Share) error {
 
 // waitsForAbsent reports whether a lock's open request waits for peers that are down or abstain.
 func (n *Node) waitsForAbsent(l *lock) bool {
-	down := func(name algo.PeerName) bool { p := n.peers[name]; return p == nil || !p.up }
+	down := func(name algo.PeerName) bool { return !n.peers.IsUp(name) }
 	return slices.ContainsFunc(n.missing(l), down) || n.abstains()
 }
 

@@ -120,7 +120,7 @@ func (c *Cluster) PruneFor(ctx context.Context, p Pruning, by audit.Author, may 
 
 // selected lists the locks that have something to remove. It fails if one could be missing.
 func (c *Cluster) selected(ctx context.Context, p Pruning, may Permit) (locks []Saved, _ error) {
-	ahead := c.Node.ClockAhead()
+	ahead := c.Node.Peers.ClockAhead()
 	s := c.scan(algo.Query{Prefix: p.Prefix})
 	for s.empties = p.Released; !s.done; {
 		memos, err := s.next(ctx)

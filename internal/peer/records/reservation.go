@@ -29,7 +29,7 @@ func (c *Cluster) Reservation(ctx context.Context, lock string) (*reservation.Re
 
 // Reservations implements gate.Voters. A spare takes the first answer.
 func (c *Cluster) Reservations(ctx context.Context, client string) (reservation.Usage, error) {
-	voters, _ := c.Node.Voters()
+	voters, _ := c.Node.Agreement.Voters()
 	if slices.Contains(voters, c.Self) {
 		return c.Usage(client), nil
 	}

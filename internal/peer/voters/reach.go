@@ -25,7 +25,7 @@ func (c *Cluster) reach(ctx context.Context, names ...algo.PeerName) (stop func(
 			select {
 			case <-ctx.Done():
 				return
-			case <-c.Node.PeersChanged(): // A step may have added one of them, or taken a vote.
+			case <-c.Node.Peers.Changed(): // A step may have added one of them, or taken a vote.
 			case <-time.After(time.Duration(c.Node.TTL())):
 			}
 			c.link(ctx, 0, names)
@@ -41,7 +41,7 @@ func (c *Cluster) reach(ctx context.Context, names ...algo.PeerName) (stop func(
 func (c *Cluster) link(ctx context.Context, within time.Duration, names []algo.PeerName) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	c.Node.Reach(ctx, names...)
+	c.Node.Peers.Reach(ctx, names...)
 	_ = c.await(ctx, func(s *Survey) bool { // A peer that is too late counts as down.
 		return !slices.ContainsFunc(names, func(name algo.PeerName) bool { return s.Peers[name].Connecting })
 	})

@@ -23,7 +23,7 @@ func (m *majority) missing(peer *peer.Peer) bool {
 	default:
 	}
 	if m.stale == nil {
-		m.stale = peer.Node.PeersChanged()
+		m.stale = peer.Node.Peers.Changed()
 		m.reached = peer.Voters.Survey().SpareVotes() >= 0
 	}
 	return !m.reached

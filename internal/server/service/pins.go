@@ -46,7 +46,7 @@ func followPins(peer *peer.Peer) *pins {
 	p := &pins{member: peer.Member, node: peer.Node, cluster: peer.Voters, inUse: make(map[string]*pin)}
 	ctx, stop := context.WithCancel(context.Background())
 	p.stop = stop
-	changed, version := p.node.PeersChanged(), p.refresh()
+	changed, version := p.node.Peers.Changed(), p.refresh()
 	p.work.Go(func() {
 		for {
 			select {
@@ -54,8 +54,8 @@ func followPins(peer *peer.Peer) *pins {
 				return
 			case <-changed:
 			}
-			changed = p.node.PeersChanged()
-			if _, now := p.node.Voters(); now != version {
+			changed = p.node.Peers.Changed()
+			if _, now := p.node.Agreement.Voters(); now != version {
 				version = p.refresh()
 			}
 		}

@@ -15,7 +15,7 @@ import (
 // CheckMember returns an error if a client has the certificate of a removed peer. A rule that has
 // the peer's name makes an exception. The rules may be nil.
 func CheckMember(peer *peer.Peer, who rules.Identity, inForce *rules.Set) error {
-	if name, ok := who.PeerName(); ok && !inForce.Mentions(who) && peer.Node.Excludes(name) {
+	if name, ok := who.PeerName(); ok && !inForce.Mentions(who) && peer.Node.Agreement.Excludes(name) {
 		return fmt.Errorf("the certificate is for peer %s, which is not a member of the cluster any more: give a client a certificate of its own, with conch tls issue NAME --program", name)
 	}
 	return nil

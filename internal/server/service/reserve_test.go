@@ -134,7 +134,7 @@ func TestRulesForReservations(t *testing.T) {
 		for _, who := range others {
 			denied(who, "Locks/AllowReservations", `"lock": "x"`, "take")
 		}
-		if env.Open(s.peer).Node.Reserves() {
+		if env.Open(s.peer).Node.Agreement.Reserves() {
 			t.Error("a refused call has set the mark")
 		}
 		s.reserve()

@@ -63,7 +63,7 @@ func (t *Transport) Remove(name algo.PeerName) {
 	}
 }
 
-// Expel implements node.Links.
+// Expel implements contacts.Links.
 func (t *Transport) Expel(name algo.PeerName) {
 	t.changing.Lock()
 	defer t.changing.Unlock()

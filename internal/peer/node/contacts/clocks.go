@@ -1,4 +1,4 @@
-package node
+package contacts
 
 import (
 	"slices"
@@ -8,17 +8,19 @@ import (
 // ClockAhead returns by how much this machine's wall clock is ahead of the cluster's, which is the
 // median of the connected voters' clocks. Locks never depend on it; the schedules of jobs do.
 //
-// It waits for the links' mutexes, so the caller must not hold n.mu.
-func (n *Node) ClockAhead() time.Duration {
-	if n.cfg.ClockAhead == nil {
+// It waits for the links' mutexes, so it does most of its work outside a turn.
+func (all Peers) ClockAhead() time.Duration {
+	s := all.s
+	if s.cfg.ClockAhead == nil {
 		return 0
 	}
-	voters, _ := n.Voters()
+
+	voters, _ := s.agreement.Public().Voters()
 	var ahead []time.Duration
 	for _, voter := range voters {
-		if voter == n.cfg.Setup.Self {
+		if voter == s.env.Setup.Self {
 			ahead = append(ahead, 0)
-		} else if d, known := n.cfg.ClockAhead(voter); known {
+		} else if d, known := s.cfg.ClockAhead(voter); known {
 			ahead = append(ahead, d)
 		}
 	}
