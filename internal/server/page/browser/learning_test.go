@@ -37,13 +37,14 @@ func (p *tab) choose(list, option string) {
 	}`, list, option)))
 }
 
-// takeTimers stops the page's timers. The page's function tick then runs those that are set.
+// takeTimers stops the timers between the steps of a run. The page's function tick then runs those that are set.
 func (p *tab) takeTimers() {
 	p.Helper()
 	p.do(chromedp.Evaluate[chromedp.Void](`{
 		const real = setTimeout, due = [];
 		window.timers = due;
-		window.setTimeout = (f, ms) => ms > 450 && ms <= 700 ? due.push(f) : real(f, ms); // the normal speed
+		performance.now = () => 0; // so that a slow step does not shorten the pause after it
+		window.setTimeout = (f, ms) => ms == 700 ? due.push(f) : real(f, ms); // the normal speed
 		window.tick = () => due.splice(0).forEach((f) => f());
 	}`))
 }
