@@ -19,7 +19,7 @@ func TestMistakes(t *testing.T) {
 		{"A9: a managed directory starts without the setting", "VoterWithoutTheSetting", "Peer.openAgreement", "case a.Managed && !cfg.Managed:", "case false:"},
 		{"A10: the bound is not raised", "CrashAfterNewTTL", "node/agreement/State.raiseBound", "needed <= s.bound", "true"},
 		{"A10: the bound is lowered too soon", "CrashAfterNewTTL", "node/agreement/State.ShortenBound", "now < s.lapses || unsettled", "unsettled && false"},
-		{"a list of jobs waits for no majority", "JobsWaitOnlyForVotersThatAreNeeded", "records/scan.askOthers", " && s.Node.Covers(pages)", ""},
+		{"a list of jobs waits for no majority", "JobsWaitOnlyForVotersThatAreNeeded", "records/scan.askOthers", " && s.Node.Memos.Covers(pages)", ""},
 		{"an empty disk counts for a list", "WipedVoterDoesNotVouchForRecords", "../../algo/relay/Process.Covers", "p.site.Informed(knows)", "p.site.Informed(knows) || p.site.Voters.Count(answered) > 1"},
 		{"a voter without its vote counts for a list", "NoBackupFromAMinorityOfDisks", "../../algo/relay/Process.Covers", " && !p.site.Peers[v].Voteless", ""},
 		{"a voter trusts its disk after a start", "JobStaysDoneAfterSnapshot", "Peer.setup", "CatchUp:     true", "CatchUp: false"},

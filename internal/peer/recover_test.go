@@ -31,7 +31,7 @@ func runFive(t *testing.T, test func(c *cluster)) {
 func (c *cluster) highToken(at string) conch.Token {
 	c.t.Helper()
 	pass(time.Minute)
-	if err := c.node(at).Raise(c.soon(), algo.Token(time.Now().UnixMicro()), false); err != nil {
+	if err := c.node(at).Memos.Raise(c.soon(), algo.Token(time.Now().UnixMicro()), false); err != nil {
 		c.t.Fatal(err)
 	}
 	token := c.hold(at).Token()

@@ -12,7 +12,7 @@ import (
 // Each voter times the reservations that it stores. This file keeps those timers, and expire.go removes
 // the reservations whose time is over.
 
-// Stored implements node.Gate. It starts, keeps or stops the timer of the memo's lock.
+// Stored implements memostore.Gate. It starts, keeps or stops the timer of the memo's lock.
 func (s *State) Stored(m *algo.LockMemo, late bool, now algo.Instant) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,7 +87,7 @@ func (s *State) TimeLeft() reservation.TimeLeft {
 
 // times reports whether this peer stores and times a nonce of a lock, on a disk that works.
 func (g *Gate) times(lock string, nonce uint64) bool {
-	return g.state.stores(lock, nonce) && !g.node.Store().Failing
+	return g.state.stores(lock, nonce) && !g.node.Memos.Failing()
 }
 
 func (s *State) stores(lock string, nonce uint64) bool {

@@ -22,7 +22,7 @@ func TestRestoreAheadOfClock(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.found("old")
 		old, nextYear := w.peers["old"], algo.Token(time.Now().AddDate(1, 0, 0).UnixMicro())
-		must(0, env.Open(old).Node.Raise(t.Context(), nextYear, true))
+		must(0, env.Open(old).Node.Memos.Raise(t.Context(), nextYear, true))
 		var backup bytes.Buffer
 		must(old.Backup(t.Context(), &backup, by()))
 		for range 3 { // Each crash skips tokens, which the backup does not know.

@@ -29,7 +29,7 @@ func (n *Node) Close() error {
 	n.unlock()
 
 	<-n.idle
-	n.memos.work.Wait()
+	n.memos.Wait()
 	n.peers.Wait()
 	if !first {
 		return nil

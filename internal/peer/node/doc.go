@@ -63,7 +63,7 @@
 //
 //	shared locks and tries       shares.go, tries.go
 //	holds that move              carried.go, resume.go
-//	memos and their disk         memo.go, records.go, store.go, probe.go
+//	memos and their disk         memo.go, holdof.go
 //	reservations                 visit.go, gate.go
 //	peers and configurations     parts.go
 //	a clean stop                 close.go

@@ -4,14 +4,13 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/peer/node/memostore"
 )
 
 // Gate is the state of package gate, as far as the node feeds it and views show it. The node calls
 // these methods during a turn, so they must not call the node.
 type Gate interface {
-	// Stored is told of each memo that has reached this voter's disk. The clock was read after the
-	// memo arrived. A late memo has waited for a disk that was failing.
-	Stored(m *algo.LockMemo, late bool, now algo.Instant)
+	memostore.Gate
 	// Timer returns the nonce of the reservation that this voter times for a lock, and the end of its time.
 	Timer(lock string) (nonce uint64, ends algo.Instant, found bool)
 	// ReservedLocks lists the locks whose reservations this voter stores, sorted.

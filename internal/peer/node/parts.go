@@ -8,6 +8,7 @@ import (
 	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/peer/node/agreement"
 	"github.com/conchlock/conch/internal/peer/node/contacts"
+	"github.com/conchlock/conch/internal/peer/node/memostore"
 	"github.com/conchlock/conch/internal/peer/node/part"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -19,11 +20,13 @@ func (n *Node) openParts(setup algo.Setup) {
 	t := turn{n}
 	env := part.Env{Setup: setup, Leaser: n.leaser, Clock: n.cfg.Clock, Logger: n.cfg.Logger, Turn: t, Done: n.done}
 	links := contacts.Config{Transport: n.cfg.Transport, Links: n.cfg.Links, Removed: n.cfg.History.Removed, ClockAhead: n.cfg.ClockAhead}
+	store := memostore.Config{Disk: n.cfg.Memory, Volatile: n.cfg.Volatile, Doubt: n.cfg.Doubt, Algorithm: n.cfg.Algorithm, Gate: n.cfg.Gate}
 
 	n.agreement = agreement.New(n.cfg.Agreement, env, t)
 	n.peers = contacts.New(links, env, t, n.agreement)
+	n.memos = memostore.New(store, env, t, n.agreement, n.peers)
 
-	n.Agreement, n.Peers = n.agreement.Public(), n.peers.Public()
+	n.Agreement, n.Peers, n.Memos = n.agreement.Public(), n.peers.Public(), n.memos.Public()
 }
 
 // turn is the node as its parts see it. It implements the interface Node of each part. All methods
@@ -41,6 +44,7 @@ func (t turn) Err() error                        { return t.n.err() }
 func (t turn) Fail(err error)                    { t.n.fail(err) }
 func (t turn) Step(in algo.Input, e trace.Event) { t.n.step(in, e) }
 func (t turn) Record(e trace.Event)              { t.n.record(e) }
+func (t turn) NotifyViews()                      { t.n.notify("") }
 
 func (t turn) Down(name algo.PeerName) (string, bool) { return t.n.peers.Down(name) }
 
@@ -70,7 +74,7 @@ func (t turn) Adopt(before, now algo.Configuration) {
 
 	why := fmt.Sprintf("adopts version %d of the configuration: the voters are %v, and the TTL is %s", now.Version, now.Voters(), time.Duration(now.TTL))
 	t.n.step(algo.Input{Kind: algo.Adopt, Configuration: &now}, trace.Event{Kind: trace.Note, Reason: why})
-	t.n.beginStoreWatch()
+	t.n.memos.WatchIfVoter()
 }
 
 // agree gives the agreement an input for which the Lamport clock has moved. No step is under way.
@@ -111,9 +115,9 @@ func (n *Node) Membership() Membership {
 		Managed:       n.cfg.Agreement.Managed,
 		Open:          n.cfg.Setup.Open,
 		Blank:         n.leaser != nil && n.leaser.Stock().Blank,
-		Failing:       n.diskFault() != nil,
-		Checked:       n.memos.probing,
-		Deleted:       n.restartLosesState(),
+		Failing:       n.memos.Fault() != nil,
+		Checked:       n.memos.Probes(),
+		Deleted:       n.memos.RestartLosesState(),
 		Peers:         n.peers.Members(),
 	}
 }

@@ -50,7 +50,7 @@ func TestReserve(t *testing.T) {
 			for i, w := range writes {
 				h := c.acquire("a", w.lock)
 				if err := w.write(h); errors.Is(err, fault.ErrNotesFull) != (i >= step.accepted) || err != nil && i < step.accepted {
-					t.Errorf("with %d MiB, write %d to %s: %v", c.nodes["a"].Store().Used>>20, i, w.lock, err)
+					t.Errorf("with %d MiB, write %d to %s: %v", c.nodes["a"].Memos.Status().Used>>20, i, w.lock, err)
 				}
 				c.release(h)
 			}

@@ -120,7 +120,7 @@ func (n *Node) carryOut(in algo.Input) {
 		case algo.Floor:
 			n.raise(o.Token)
 		case algo.Store:
-			n.store(o)
+			n.memos.Enqueue(o)
 		case algo.Written, algo.Refused, algo.Shown, algo.Unsure:
 			n.answer(o)
 		case algo.Issued:

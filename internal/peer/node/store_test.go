@@ -39,7 +39,7 @@ func (c *cluster) wantRefused(h *node.Hold, limit time.Duration) {
 
 func (c *cluster) wantWarning(name algo.PeerName, want string) {
 	c.t.Helper()
-	if got := c.nodes[name].Store().Warning; !strings.Contains(got, want) || want == "" && got != "" {
+	if got := c.nodes[name].Memos.Status().Warning; !strings.Contains(got, want) || want == "" && got != "" {
 		c.t.Errorf("%s warns %q, want %q", name, got, want)
 	}
 }
@@ -128,7 +128,7 @@ func TestBlankVoterWarns(t *testing.T) {
 		c.disks["c"].gone = true
 		c.start("c")
 		wait(time.Minute)
-		if s := c.nodes["b"].Store(); s.Blank || s.Warning != "" {
+		if s := c.nodes["b"].Memos.Status(); s.Blank || s.Warning != "" {
 			t.Errorf("with all voters up: %+v", s)
 		}
 	})
@@ -147,7 +147,7 @@ func TestStoreNearlyFull(t *testing.T) {
 		}
 		c.start("a")
 		c.wantWarning("a", "take 85% of its store")
-		if s := c.nodes["b"].Store(); s != (view.Store{}) {
+		if s := c.nodes["b"].Memos.Status(); s != (view.Store{}) {
 			t.Errorf("a peer without a vote has the store %+v", s)
 		}
 	})

@@ -23,7 +23,7 @@ var (
 // the directory is new, there is none, or some memos were damaged.
 func (s *State) Memos() (list []algo.LockMemo, blank bool) { return s.memos, s.blank }
 
-// Store implements node.Memory.
+// Store implements memostore.Disk.
 func (s *State) Store(list []algo.LockMemo) error {
 	if s.file == nil {
 		return nil

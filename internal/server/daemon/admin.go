@@ -20,7 +20,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/peer/join"
-	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/node/memostore"
 	"github.com/conchlock/conch/internal/server/inbound"
 	"github.com/conchlock/conch/internal/server/service"
 	"github.com/conchlock/conch/internal/sys/accept"
@@ -212,7 +212,7 @@ func readyText(s conch.Status) (string, error) {
 	case !s.Health.Ready:
 		return "", errors.New(s.Health.Reason)
 	case s.Store.Warning != "":
-		return "ready: " + s.Summary() + "; warning: " + node.WithoutNames(s.Store.Warning), nil
+		return "ready: " + s.Summary() + "; warning: " + memostore.WithoutNames(s.Store.Warning), nil
 	}
 	return "ready: " + s.Summary(), nil
 }

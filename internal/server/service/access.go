@@ -10,7 +10,7 @@ import (
 
 	"github.com/conchlock/conch/internal/access/rules"
 	"github.com/conchlock/conch/internal/peer/audit"
-	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/node/memostore"
 	"github.com/conchlock/conch/internal/text/lockname"
 	"github.com/conchlock/conch/view"
 )
@@ -137,7 +137,7 @@ func (a *access) show(ctx context.Context, lock string, v *view.View) {
 	}
 	v.Warnings = slices.Clone(v.Warnings) // others may have the same view
 	for i := range v.Warnings {
-		v.Warnings[i].Text = node.WithoutNames(v.Warnings[i].Text)
+		v.Warnings[i].Text = memostore.WithoutNames(v.Warnings[i].Text)
 	}
 	v.Locks = nil
 	for _, l := range seen {

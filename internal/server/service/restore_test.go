@@ -65,7 +65,7 @@ func TestRestoreLeavesRoom(t *testing.T) {
 		if code, answer := calls.call("Records/Restore", fmt.Sprintf(request, algo.MaxRestored+1)); code != connect.CodeInvalidArgument {
 			t.Errorf("a direct call gets %v, %s", code, answer)
 		}
-		if env.Open(a).Node.Raise(ctx, algo.MaxRestored+1, true) == nil || p.nextToken() > algo.MaxRestored {
+		if env.Open(a).Node.Memos.Raise(ctx, algo.MaxRestored+1, true) == nil || p.nextToken() > algo.MaxRestored {
 			t.Fatal("the tokens were raised over the limit")
 		}
 		_, answer := calls.call("Records/Restore", fmt.Sprintf(request, algo.MaxRestored))
