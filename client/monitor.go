@@ -37,6 +37,15 @@ type monitor struct {
 type monitored struct {
 	doubt *doubt
 	leave context.CancelCauseFunc
+	heard atomic.Bool // The stream has brought an answer.
+}
+
+// setSilent says why the peer is silent, or with nil that it is not. That alone does not bring the answer
+// of an earlier stream up to date.
+func (s *monitored) setSilent(why error) {
+	if why != nil || s.heard.Load() {
+		s.doubt.set(why)
+	}
 }
 
 // watch has the link's peer checked for a stream, until the returned function is called.
@@ -82,7 +91,7 @@ func (d *directory) check(ctx context.Context, l *link) {
 		if silent {
 			why = fmt.Errorf("%w at %s", ErrNoPeer, l.target)
 		}
-		l.monitor.each(ctx, func(s *monitored) { s.doubt.set(why) })
+		l.monitor.each(ctx, func(s *monitored) { s.setSilent(why) })
 
 		if (silent || cutOff) && d.hasBetterPeer(ctx, l, silent) {
 			l.monitor.each(ctx, func(s *monitored) { s.leave(errBetterPeer) })

@@ -223,7 +223,8 @@ func (w watch[A]) receive(ctx context.Context, c *Client, answers chan<- news[A]
 func (w watch[A]) receiveAt(ctx context.Context, c *Client, l *link, answers chan<- news[A], d *doubt) (heard bool, err error) {
 	here, leave := context.WithCancelCause(ctx)
 	defer leave(nil)
-	defer c.peers.watch(l, &monitored{d, leave})()
+	m := &monitored{doubt: d, leave: leave}
+	defer c.peers.watch(l, m)()
 
 	s, err := w.open(here, l)
 	for err == nil {
@@ -232,6 +233,7 @@ func (w watch[A]) receiveAt(ctx context.Context, c *Client, l *link, answers cha
 			break
 		}
 		c.peers.accept()
+		m.heard.Store(true)
 		d.set(nil)
 		if w.incomplete(answer) {
 			l.monitor.incomplete.Store(true)

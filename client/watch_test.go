@@ -222,6 +222,29 @@ func TestWatchOverASlowLinkIsNotSilent(t *testing.T) {
 	})
 }
 
+func TestWatchStaysStaleUntilTheNextStreamHasAView(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, cluster *conchtest.Cluster) {
+		c, link := linked(t, cluster, "a")
+		views := record(t, c.Watch, "")
+		views.after(time.Second)
+		cluster.Stop("a")
+		before := len(views.after(2 * time.Second))
+
+		thaw := link.freeze("a")
+		peer := cluster.Restart("a")
+		for i := range 200 {
+			must(peer.Mutex(fmt.Sprintf("%0200d", i)).Lock(t.Context()))
+		}
+		link.byteTime.Store(int64(time.Second / 10_000))
+		thaw()
+		if v := views.after(10 * time.Second)[before]; len(v.Locks) != 200 {
+			t.Errorf("after the restart, the first view is %+v", v)
+		}
+		link.byteTime.Store(0)
+		<-time.After(2 * time.Second)
+	})
+}
+
 func TestWatchesOfAClientShareOneCheck(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, cluster *conchtest.Cluster) {
 		idleBytes := func(watches int) int64 {
