@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/node/lockview"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/rpc/viewcodec"
 	"github.com/conchlock/conch/view"
@@ -52,7 +53,7 @@ func (f *fake) say(states ...node.LockState) {
 	clear(f.reports)
 	f.reports[""] = Report{Locks: states}
 	for _, s := range states {
-		f.reports[s.Name] = Report{Locks: []node.LockState{s}}
+		f.reports[s.Name] = Report{Locks: []lockview.LockState{s}}
 	}
 	close(f.changed)
 	f.changed = make(chan struct{})
@@ -79,7 +80,7 @@ func (f *fake) Changed(string) <-chan struct{} {
 	return f.changed
 }
 
-func (f *fake) Steer(lock string, w node.Demand) (*node.HoldState, error) {
+func (f *fake) Steer(lock string, w node.Demand) (*lockview.HoldState, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	locks := f.reports[lock].Locks
@@ -154,7 +155,7 @@ func (f *fake) Watch(ctx context.Context, peer algo.PeerName, lock string, tell 
 	})
 }
 
-func (c carrier) Steer(ctx context.Context, peer algo.PeerName, lock string, w node.Demand) (*node.HoldState, error) {
+func (c carrier) Steer(ctx context.Context, peer algo.PeerName, lock string, w node.Demand) (*lockview.HoldState, error) {
 	if c.all[peer].deaf {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -165,14 +166,14 @@ func (c carrier) Steer(ctx context.Context, peer algo.PeerName, lock string, w n
 // carrier is a fake as a Carrier: both have a method Steer.
 type carrier struct{ *fake }
 
-func held(lock string, token algo.Token, lease time.Duration) node.LockState {
-	return node.LockState{Name: lock, Hold: &node.HoldState{Token: token, For: time.Minute, Lease: lease}}
+func held(lock string, token algo.Token, lease time.Duration) lockview.LockState {
+	return lockview.LockState{Name: lock, Hold: &lockview.HoldState{Token: token, For: time.Minute, Lease: lease}}
 }
 
-func waits(lock string, stamp algo.Time, labels ...string) node.LockState {
-	s := node.LockState{Name: lock, Stamp: stamp, WaitsFor: []algo.PeerName{"a"}}
+func waits(lock string, stamp algo.Time, labels ...string) lockview.LockState {
+	s := lockview.LockState{Name: lock, Stamp: stamp, WaitsFor: []algo.PeerName{"a"}}
 	for _, l := range labels {
-		s.Waiters = append(s.Waiters, node.WaiterState{About: node.About{Label: l}})
+		s.Waiters = append(s.Waiters, lockview.WaiterState{About: lockview.About{Label: l}})
 	}
 	return s
 }
@@ -231,7 +232,7 @@ func TestSilentHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a", "b", "c")
 		all["b"].say(held("x", 5, 3*time.Second))
-		all["c"].say(node.LockState{Name: "x", LentTo: "b", LentFor: 4 * time.Second}, waits("y", 1, "c1"))
+		all["c"].say(lockview.LockState{Name: "x", LentTo: "b", LentFor: 4 * time.Second}, waits("y", 1, "c1"))
 		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
 		defer board.Close()
 		views := make(chan view.View, 100)
@@ -303,7 +304,7 @@ func TestDeadConnection(t *testing.T) {
 func TestJSON(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a")
-		for _, states := range [][]node.LockState{nil, {held("x", 1, 0)}} {
+		for _, states := range [][]lockview.LockState{nil, {held("x", 1, 0)}} {
 			all["a"].say(states...)
 			v := look(t, all, "")
 			told := viewcodec.Decode(viewcodec.Encode(&v))
@@ -329,7 +330,7 @@ func TestTimePasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a", "b", "c")
 		all["b"].say(held("x", 5, 3*time.Second))
-		all["c"].say(node.LockState{Name: "x", LentTo: "b", LentFor: 4 * time.Second})
+		all["c"].say(lockview.LockState{Name: "x", LentTo: "b", LentFor: 4 * time.Second})
 		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
 		defer board.Close()
 		var views []string
@@ -354,7 +355,7 @@ func TestTimePasses(t *testing.T) {
 func TestRestingToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a", "b")
-		all["a"].say(node.LockState{Name: "x", LentTo: "b", LentFor: time.Second})
+		all["a"].say(lockview.LockState{Name: "x", LentTo: "b", LentFor: time.Second})
 		if v := look(t, all, ""); len(v.Locks) != 0 {
 			t.Errorf("%+v", v)
 		}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/node/lockview"
 	"github.com/conchlock/conch/view"
 )
 
@@ -52,20 +52,20 @@ func TestKeeperKeepsAMissingHolderOnlyWhileItMayArrive(t *testing.T) {
 func TestWhichHoldersMayMove(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	says := func(s node.LockState) report {
+	says := func(s lockview.LockState) report {
 		s.Name = "x"
-		return report{Report: Report{Locks: []node.LockState{s}}, peer: "a"}
+		return report{Report: Report{Locks: []lockview.LockState{s}}, peer: "a"}
 	}
 	for name, c := range map[string]struct {
 		after report
 		moves bool
 	}{
-		"released":                {says(node.LockState{}), false},
-		"let go":                  {says(node.LockState{LetGo: true, Moving: []uint64{7}}), true},
-		"resumed elsewhere":       {says(node.LockState{Moving: []uint64{7}}), true},
-		"another one was let go":  {says(node.LockState{LetGo: true, Moving: []uint64{8}}), false},
-		"dead":                    {says(node.LockState{LetGo: true, LetGoDead: true}), false},
-		"let go, without a token": {says(node.LockState{LetGo: true}), true},
+		"released":                {says(lockview.LockState{}), false},
+		"let go":                  {says(lockview.LockState{LetGo: true, Moving: []uint64{7}}), true},
+		"resumed elsewhere":       {says(lockview.LockState{Moving: []uint64{7}}), true},
+		"another one was let go":  {says(lockview.LockState{LetGo: true, Moving: []uint64{8}}), false},
+		"dead":                    {says(lockview.LockState{LetGo: true, LetGoDead: true}), false},
+		"let go, without a token": {says(lockview.LockState{LetGo: true}), true},
 		"its peer has restarted":  {report{peer: "a", from: 2}, true},
 	} {
 		mayMove := movesBetween([]report{{peer: "a"}}, []report{c.after}, now)

@@ -7,22 +7,22 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/jobs/reservation"
-	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/node/lockview"
 )
 
 func TestStaleCopies(t *testing.T) {
 	now := time.Now()
 	voter := func(locks ...node.LockState) report {
-		return report{at: now, Report: Report{Locks: locks, Reserved: node.Reserved{Majority: 2}}}
+		return report{at: now, Report: Report{Locks: locks, Reserved: lockview.Reserved{Majority: 2}}}
 	}
 	stores := func(nonce uint64, left time.Duration) report {
 		text, err := (&memo.Memo{Reservation: &reservation.Reservation{Token: 1, Nonce: nonce, Length: time.Hour}}).Encode()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return voter(node.LockState{Name: "x", Memo: algo.Memo{Number: algo.Token(nonce), Text: string(text)}, Nonce: nonce, ReservedFor: left})
+		return voter(lockview.LockState{Name: "x", Memo: algo.Memo{Number: algo.Token(nonce), Text: string(text)}, Nonce: nonce, ReservedFor: left})
 	}
-	cut, silent, erased := voter(), stores(2, 5), voter(node.LockState{Name: "x"})
+	cut, silent, erased := voter(), stores(2, 5), voter(lockview.LockState{Name: "x"})
 	cut.Reserved.Cut, silent.silent = "m", true
 	for _, tt := range []struct {
 		name    string
@@ -33,7 +33,7 @@ func TestStaleCopies(t *testing.T) {
 		{"one has missed a renewal", []report{stores(2, 1), stores(3, 9), stores(3, 7)}, 7, 0},
 		{"one has missed the beginning", []report{voter(), stores(2, 5), stores(2, 5)}, 5, 0},
 		{"one has missed the removal", []report{stores(2, 5), voter(), voter()}, 0, 0},
-		{"one lists a newer memo", []report{stores(2, 5), voter(node.LockState{Name: "x", Memo: algo.Memo{Number: 3}})}, 0, 0},
+		{"one lists a newer memo", []report{stores(2, 5), voter(lockview.LockState{Name: "x", Memo: algo.Memo{Number: 3}})}, 0, 0},
 		{"two disagree", []report{stores(2, 5), voter()}, 5, 1},
 		{"the other lists end early", []report{stores(2, 5), cut, cut}, 5, 0},
 		{"only a silent peer knows it", []report{silent, erased, erased}, 0, 0},

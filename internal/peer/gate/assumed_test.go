@@ -20,7 +20,9 @@ import (
 // assumptions, and the lemmas R1 to R5.
 
 // memoAt returns the newest memo of the lock x that a peer knows.
-func (c cluster) memoAt(peer string) algo.Memo { return env.Open(c.Peer(peer)).Node.Look("x").Memo }
+func (c cluster) memoAt(peer string) algo.Memo {
+	return env.Open(c.Peer(peer)).Node.Views.Look("x").Memo
+}
 
 // awaitErasure waits until the voters have no memo at all.
 func (c cluster) awaitErasure() {

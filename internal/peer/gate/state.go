@@ -6,7 +6,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/jobs/reservation"
-	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/node/lockview"
 )
 
 // State is what the gate keeps about reserved locks at one peer: the timers of the reservations that
@@ -23,7 +23,7 @@ type State struct {
 	timers   reservation.Timers
 	removals map[string]context.CancelFunc // by lock; each ends the context of an expired reservation
 	pollers  map[string]chan struct{}      // by lock; see watchRemoval
-	parked   map[string][]*node.Parked     // by lock, in the order in which they came
+	parked   map[string][]*lockview.Parked // by lock, in the order in which they came
 }
 
 // NewState starts a timer for each reservation in setup.Memos. The timers go on from saved, which is
@@ -36,7 +36,7 @@ func NewState(setup algo.Setup, clock func() algo.Instant, saved reservation.Tim
 		now:      clock(),
 		removals: make(map[string]context.CancelFunc),
 		pollers:  make(map[string]chan struct{}),
-		parked:   make(map[string][]*node.Parked),
+		parked:   make(map[string][]*lockview.Parked),
 	}
 
 	for i := range setup.Memos {

@@ -53,7 +53,7 @@ func (s *State) Stored(m *algo.LockMemo, late bool, now algo.Instant) {
 	signal(s.started)
 }
 
-// Timer implements node.Gate.
+// Timer implements lockview.Gate.
 func (s *State) Timer(lock string) (nonce uint64, ends algo.Instant, found bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,7 +64,7 @@ func (s *State) Timer(lock string) (nonce uint64, ends algo.Instant, found bool)
 	return t.Nonce, t.Ends, true
 }
 
-// ReservedLocks implements node.Gate.
+// ReservedLocks implements lockview.Gate.
 func (s *State) ReservedLocks() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -69,7 +69,7 @@ func TestRemovalWaitsForAConfirmedClose(t *testing.T) {
 				v := c.visit(reservation.ToVisit)
 				c.Cut("a")
 				c.want(v.Reserve(c.within(time.Second), change(reservation.Remove)), context.DeadlineExceeded)
-				written := env.Open(c.Peer("a")).Node.Look("x").Memo
+				written := env.Open(c.Peer("a")).Node.Views.Look("x").Memo
 				if r, _, _ := memo.CutReservation([]byte(written.Text)); r == nil || !r.Closed || written.Number < v.Token() {
 					c.t.Errorf("the unconfirmed memo %d of visit %d has %+v", written.Number, v.Token(), r)
 				}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/node/lockview"
 )
 
 // A lock that is held is listed, however many others were used a moment ago, for which
@@ -24,7 +25,7 @@ func TestHeldIsListed(t *testing.T) {
 			}
 			holds = append(holds, h)
 		}
-		if list, more, _ := nodes[0].LookAll(); len(list) != 1000 || more != 500 {
+		if list, more, _ := nodes[0].Views.LookAll(); len(list) != 1000 || more != 500 {
 			t.Errorf("%d are listed, and %d are not", len(list), more)
 		}
 		for _, h := range holds {
@@ -33,9 +34,9 @@ func TestHeldIsListed(t *testing.T) {
 		if _, err := nodes[0].Acquire(t.Context(), "z", locker.Request{}); err != nil {
 			t.Fatal(err)
 		}
-		list, more, _ := nodes[0].LookAll()
-		listed := slices.ContainsFunc(list, func(s node.LockState) bool { return s.Name == "z" && s.Hold != nil })
-		sorted := slices.IsSortedFunc(list, func(a, b node.LockState) int { return cmp.Compare(a.Name, b.Name) })
+		list, more, _ := nodes[0].Views.LookAll()
+		listed := slices.ContainsFunc(list, func(s lockview.LockState) bool { return s.Name == "z" && s.Hold != nil })
+		sorted := slices.IsSortedFunc(list, func(a, b lockview.LockState) int { return cmp.Compare(a.Name, b.Name) })
 		if !listed || !sorted || len(list) != 1000 || more != 0 {
 			t.Errorf("z is listed: %t, sorted: %t, with %d others, and %d are not", listed, sorted, len(list)-1, more)
 		}

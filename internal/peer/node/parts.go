@@ -8,6 +8,7 @@ import (
 	"github.com/conchlock/conch/algo/membership"
 	"github.com/conchlock/conch/internal/peer/node/agreement"
 	"github.com/conchlock/conch/internal/peer/node/contacts"
+	"github.com/conchlock/conch/internal/peer/node/lockview"
 	"github.com/conchlock/conch/internal/peer/node/memostore"
 	"github.com/conchlock/conch/internal/peer/node/part"
 	"github.com/conchlock/conch/internal/trace"
@@ -25,8 +26,12 @@ func (n *Node) openParts(setup algo.Setup) {
 	n.agreement = agreement.New(n.cfg.Agreement, env, t)
 	n.peers = contacts.New(links, env, t, n.agreement)
 	n.memos = memostore.New(store, env, t, n.agreement, n.peers)
+	n.views = lockview.New(n.cfg.Gate, env, t, n.agreement, n.peers)
 
-	n.Agreement, n.Peers, n.Memos = n.agreement.Public(), n.peers.Public(), n.memos.Public()
+	n.Agreement = n.agreement.Public()
+	n.Peers = n.peers.Public()
+	n.Memos = n.memos.Public()
+	n.Views = n.views.Public()
 }
 
 // turn is the node as its parts see it. It implements the interface Node of each part. All methods
@@ -36,6 +41,7 @@ type turn struct{ n *Node }
 func (t turn) Lock()                             { t.n.mu.Lock() }
 func (t turn) Unlock()                           { t.n.unlock() }
 func (t turn) Now() algo.Instant                 { return t.n.now }
+func (t turn) WallTime() time.Time               { return t.n.at }
 func (t turn) ReadClock()                        { t.n.readClock() }
 func (t turn) EndExpired()                       { t.n.endExpired() }
 func (t turn) Arm()                              { t.n.arm() }
@@ -44,7 +50,7 @@ func (t turn) Err() error                        { return t.n.err() }
 func (t turn) Fail(err error)                    { t.n.fail(err) }
 func (t turn) Step(in algo.Input, e trace.Event) { t.n.step(in, e) }
 func (t turn) Record(e trace.Event)              { t.n.record(e) }
-func (t turn) NotifyViews()                      { t.n.notify("") }
+func (t turn) NotifyViews()                      { t.n.views.Notify("") }
 
 func (t turn) Down(name algo.PeerName) (string, bool) { return t.n.peers.Down(name) }
 

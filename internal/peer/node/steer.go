@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/peer/node/lockview"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -58,7 +59,7 @@ func (n *Node) Inside(name string, token algo.Token) bool {
 
 // Steer tells the holder of a lock what somebody wants, and returns what there is to say of
 // it then; nil if nobody here is inside with that token.
-func (n *Node) Steer(name string, w Demand) *HoldState {
+func (n *Node) Steer(name string, w Demand) *lockview.HoldState {
 	told, _ := n.steer(name, w)
 	return told
 }
@@ -71,7 +72,7 @@ var errUnconfirmed = errors.New("no majority of the voters has confirmed the end
 	"try again at a peer that reaches a majority")
 
 // End is Steer for a demand that ends a hold. It fails if the program may still resume the hold.
-func (n *Node) End(name string, w Demand) (*HoldState, error) {
+func (n *Node) End(name string, w Demand) (*lockview.HoldState, error) {
 	n.interruptRun(name, w)
 	told, over := n.steer(name, w)
 	if over == nil {
@@ -98,7 +99,7 @@ func (n *Node) interruptRun(name string, w Demand) {
 		}
 		return nil
 	}
-	if known, err := memo.Decode([]byte(n.Look(name).Memo.Text)); err != nil || interrupt(known) != nil {
+	if known, err := memo.Decode([]byte(n.Views.Look(name).Memo.Text)); err != nil || interrupt(known) != nil {
 		return // Other holds end without a wait for the voters.
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), interruptTime)
@@ -109,7 +110,7 @@ func (n *Node) interruptRun(name string, w Demand) {
 }
 
 // steer implements Steer. If it revokes a ticket, it also returns the channel carried.over.
-func (n *Node) steer(name string, w Demand) (told *HoldState, over <-chan struct{}) {
+func (n *Node) steer(name string, w Demand) (told *lockview.HoldState, over <-chan struct{}) {
 	n.mu.Lock()
 	defer n.unlock()
 	n.endExpired()
@@ -131,6 +132,6 @@ func (n *Node) steer(name string, w Demand) (told *HoldState, over <-chan struct
 		over = h.carried.over
 		n.step(algo.Input{Kind: algo.Revoke, Lock: name, Token: h.token}, trace.Event{})
 	}
-	n.notify(name)
+	n.views.Notify(name)
 	return n.holdState(h), over
 }

@@ -37,7 +37,7 @@ func TestForcedHold(t *testing.T) {
 		default:
 			t.Error("it was not told who wants it to leave")
 		}
-		if s := l.node.Look("x"); s.Hold == nil || s.Hold.Ended == "" || len(s.Waiters) != 1 {
+		if s := l.node.Views.Look("x"); s.Hold == nil || s.Hold.Ended == "" || len(s.Waiters) != 1 {
 			t.Errorf("it is seen as %+v", s)
 		}
 		return l, h, next
@@ -117,9 +117,9 @@ func TestChangedIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := alone(t)
 		defer l.close()
-		first := l.node.Changed("first")
+		first := l.node.Views.Changed("first")
 		for i := range 10000 {
-			l.node.Changed(fmt.Sprint(i))
+			l.node.Views.Changed(fmt.Sprint(i))
 		}
 		select {
 		case <-first:
@@ -137,7 +137,7 @@ func TestChanged(t *testing.T) {
 		l.lessor.renews.Store(true)
 		said := func(what string, f func()) {
 			t.Helper()
-			one, all, other := l.node.Changed("x"), l.node.Changed(""), l.node.Changed("y")
+			one, all, other := l.node.Views.Changed("x"), l.node.Views.Changed(""), l.node.Views.Changed("y")
 			f()
 			synctest.Wait()
 			for name, c := range map[string]<-chan struct{}{"of it": one, "of all": all} {
@@ -161,7 +161,7 @@ func TestChanged(t *testing.T) {
 		said("somebody waits", func() { go func() { _, _ = l.node.Acquire(ctx, "x", locker.Request{}) }() })
 		said("another one waits", func() { go func() { _, _ = l.node.Acquire(t.Context(), "x", locker.Request{Label: "last"}) }() })
 		said("somebody gives up", func() { cancel() })
-		if s := l.node.Look("x"); len(s.Waiters) != 1 || s.Waiters[0].Label != "last" {
+		if s := l.node.Views.Look("x"); len(s.Waiters) != 1 || s.Waiters[0].Label != "last" {
 			t.Errorf("waiters: %+v", s.Waiters)
 		}
 		said("a lease is renewed", func() { wait(ttl / 2) })

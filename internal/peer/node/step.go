@@ -143,7 +143,7 @@ func (n *Node) carryOut(in algo.Input) {
 		}
 	}
 	clear(n.out) // keep no message alive
-	n.notify(in.Lock)
+	n.views.Notify(in.Lock)
 	n.settle()
 	n.arm()
 	n.noteParting()

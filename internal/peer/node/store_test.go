@@ -53,7 +53,7 @@ func TestFullDisks(t *testing.T) {
 		h := c.acquire("a", "x")
 		c.disks["b"].failNext(math.MaxInt)
 		c.disks["c"].failNext(math.MaxInt)
-		changed := c.nodes["b"].Changed("")
+		changed := c.nodes["b"].Views.Changed("")
 		wait(3 * time.Second)
 		<-changed
 		c.wantWarning("b", "less than 32 MiB left")

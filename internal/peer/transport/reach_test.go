@@ -13,7 +13,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/peer/board"
-	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/node/lockview"
 	"github.com/conchlock/conch/internal/peer/transport"
 	"github.com/conchlock/conch/internal/peer/transport/link"
 	"github.com/conchlock/conch/internal/testkit/linktest"
@@ -55,7 +55,7 @@ func pair(t *testing.T, host string, dial transport.Dial, lookup transport.Looku
 // local answers what another peer asks, with one lock.
 type local struct{ board.Local }
 
-func (local) Look(string) board.Report       { return board.Report{Locks: []node.LockState{{Name: "x"}}} }
+func (local) Look(string) board.Report       { return board.Report{Locks: []lockview.LockState{{Name: "x"}}} }
 func (local) Changed(string) <-chan struct{} { return nil }
 func (local) Knows(algo.PeerName) bool       { return true }
 func (local) PeersChanged() <-chan struct{}  { return nil }
