@@ -37,7 +37,7 @@ func (s *Serving) Add(cmd *cobra.Command) {
 // with the lock that is named, or with its runs if the lock has a job.
 func (s *Serving) ShowPeers(cmd *cobra.Command, lock string, peers ...live.Source) error {
 	api := http.NewServeMux()
-	api.Handle("GET /api/live", live.Handler(peers...))
+	api.Handle("GET /api/", live.Handler(peers...))
 	kind := "live/"
 	if lock != "" {
 		ask := func(ctx context.Context) (view.History, error) { return peers[0].History(ctx, lock) }

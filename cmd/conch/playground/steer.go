@@ -36,7 +36,7 @@ func ShowCluster(cmd *cobra.Command, cfg cluster.Config) error {
 		sources = append(sources, asked)
 	}
 	api := http.NewServeMux()
-	api.Handle("GET /api/live", live.Handler(sources...))
+	api.Handle("GET /api/", live.Handler(sources...))
 	api.HandleFunc("GET /api/steer", s.answer)
 	api.HandleFunc("POST /api/steer", s.steer)
 	serving := Serving{listen: "127.0.0.1:0"}

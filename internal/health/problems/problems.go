@@ -14,6 +14,10 @@ const (
 	LeaderKey = "leader "
 )
 
+// Ledger is in the name of the lock whose note records what conch alerts has sent. Eight hexadecimal
+// digits follow.
+const Ledger = "alerts-"
+
 // Problem is a line of conch status --check or conch jobs --check, or a failing leader.
 type Problem struct {
 	Key   string // stays the same while the problem lasts

@@ -56,7 +56,7 @@ func restored(t *testing.T, flags, paused string) *operated {
 		t.Cleanup(func() { _ = peer.Process.Kill() }) // An orderly stop would wait for the other voters.
 		return peer
 	}
-	start("web1", "init")
+	o.a = start("web1", "init")
 	o.shell("conch lock ready --wait 50s -- true && conch invite >web2.txt && conch invite >web3.txt")
 	o.tab = open(t, serve(t, "ui", "--addr", "unix:"+filepath.Join(o.dir, "web1")), chromedp.EmulateViewport(1280, 720), like("light"))
 	join := func(name string) *exec.Cmd {
@@ -98,11 +98,14 @@ func (o *operated) obey(text string) {
 	o.shell(strings.Replace(value[string](o.tab, "getSelection().toString()"), "COMMAND", "true", 1))
 }
 
-// fits demands that nothing sticks out on a phone or a laptop.
+// fits demands that nothing sticks out on a phone, a tablet or a laptop.
 func (o *operated) fits(picture string) {
 	o.Helper()
 	o.narrow(picture + "-390-dark.png")
-	o.do(chromedp.EmulateViewport(1280, 720), like("light"))
+	o.do(chromedp.EmulateViewport(768, 1024), like("light"))
+	o.wait(`document.documentElement.scrollWidth <= 768`)
+	o.picture(picture + "-768.png")
+	o.do(chromedp.EmulateViewport(1280, 720))
 	o.wait(`document.documentElement.scrollWidth <= 1280`)
 	o.picture(picture + ".png")
 }
@@ -219,6 +222,7 @@ func TestOutputOfFailedJob(t *testing.T) {
 func TestRunners(t *testing.T) {
 	t.Parallel()
 	o := withCrontab(t)
+	o.click(`[data-lock="shop/crontab"]`)
 	o.says("#lock", "shop@web2 with version 4be21c")
 	o.wait(`!/90f3a7|queued with/.test(document.body.innerText)`)
 	o.wait(`document.querySelector('[data-job="shop/sync-prices"]').closest("tr").querySelector(".badge.plain + span")?.innerText == "no run yet"`)

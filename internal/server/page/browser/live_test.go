@@ -78,7 +78,7 @@ func TestAdminAddress(t *testing.T) {
 	p.click(`[data-lock=x]`)
 	p.says("#why", ", through peer a")
 	p.picture("admin.png")
-	const controls = `[...document.querySelectorAll("button, select, output, svg")].filter(e => e.checkVisibility() && !e.dataset.lock).map(e => e.outerHTML).join()`
+	const controls = `[...document.querySelectorAll("button, select, output, svg")].filter(e => e.checkVisibility() && !e.closest("#locks, #lock")).map(e => e.outerHTML).join()`
 	if shown := value[string](p, controls); shown != "" {
 		t.Errorf("the page shows parts of the playground: %s", shown)
 	}

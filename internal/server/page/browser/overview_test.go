@@ -22,6 +22,7 @@ type operated struct {
 	*tab
 	dir   string
 	addrs map[string]string
+	a     *exec.Cmd // nil if its admin address has the page
 	b, c  *exec.Cmd
 }
 
@@ -44,8 +45,9 @@ func operateWith(t *testing.T, suffix string) *operated {
 			"--admin", "127.0.0.1:0", "--log-level", "off"}, peers...)
 	}
 	address := serve(t, peer("a")...)
-	o.tab = open(t, address+"/ui/", chromedp.EmulateViewport(1280, 900), like("light"))
+	o.tab = &tab{T: t}
 	o.b, o.c = o.background(peer("b")...), o.background(peer("c")...)
+	o.tab = open(t, address+"/ui/", chromedp.EmulateViewport(1280, 900), like("light"))
 	o.says("#health", "Locks can be acquired at a"+suffix+": 3 voters, not encrypted, survives 1 failure.")
 	return o
 }
@@ -134,7 +136,7 @@ func TestOverview(t *testing.T) {
 	o.says("#members tbody tr", release.Number)
 	o.lists("jobs", "invoices", "sweep", "backup")
 	o.lists("leaders", "scheduler")
-	o.lists("locks", "migration", "pool")
+	o.lists("locks", "pool", "migration")
 	o.says("#leaders", "1 candidate")
 	o.says("#jobs", "exit code 3")
 	o.follow("job/sweep")
@@ -151,7 +153,7 @@ func TestOverview(t *testing.T) {
 	if err := first.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	o.says("#locks tbody tr:last-child .holders", "the third")
+	o.says("#locks tr:has([data-lock=pool]) .holders", "the third")
 
 	if err := o.c.Process.Kill(); err != nil {
 		t.Fatal(err)
@@ -200,6 +202,7 @@ func TestPeersFail(t *testing.T) {
 	o.hold("b", "lock", "billing", "the biller")
 	o.says("#locks", "the biller")
 	o.hold("a", "lock", "billing", "")
+	o.click("[data-lock=billing]")
 	o.says("#why", "Held by the biller on "+thisMachine(t)+" for ")
 	o.says("#why", ", through peer b"+suffix)
 	row("a", `up\s*for \w+\s+this peer`, release.Number)
@@ -215,7 +218,8 @@ func TestPeersFail(t *testing.T) {
 	if err := o.b.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	o.says("#health", "Peer a"+suffix+" is not ready: 3 voters (1 can vote)")
+	o.says("#health h2", "Peer a"+suffix+" is not ready: ")
+	o.says("#health", "3 voters (1 can vote)")
 	o.says("#why", fmt.Sprintf("Cannot tell whether billing is held: no answer from b%s, c%[1]s.", suffix))
 	o.says("#why", fmt.Sprintf("No majority: b%s and c%[1]s are down.", suffix))
 	o.says("#locks", "Locks may be held that are not shown")
@@ -243,24 +247,29 @@ func TestLockNamesInLinks(t *testing.T) {
 	p.says("#why", "Held by the deployer on "+thisMachine(t))
 }
 
+// caller returns a function that calls a method of the JSON API at a peer.
+func (o *operated) caller(name string) func(method, request string) struct{ Session string } {
+	peer := http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(o.dir, name))
+	}}}
+	return func(method, request string) (answer struct{ Session string }) {
+		r, err := peer.Post("http://localhost/conch.v1.Locks/"+method, "application/json", strings.NewReader(request))
+		if err != nil {
+			o.Fatal(err)
+		}
+		defer func() { _ = r.Body.Close() }() // It was only read.
+		if err := json.NewDecoder(r.Body).Decode(&answer); err != nil || r.StatusCode != http.StatusOK {
+			o.Fatalf("%s: %s, %v", method, r.Status, err)
+		}
+		return answer
+	}
+}
+
 // Of 500 locks a few are shown, until somebody wants all or uses the filter.
 func TestManyLocks(t *testing.T) {
 	t.Parallel()
 	o := operate(t)
-	peer := http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(o.dir, "b"))
-	}}}
-	call := func(method, request string) (answer struct{ Session string }) {
-		r, err := peer.Post("http://localhost/conch.v1.Locks/"+method, "application/json", strings.NewReader(request))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer r.Body.Close()
-		if err := json.NewDecoder(r.Body).Decode(&answer); err != nil || r.StatusCode != http.StatusOK {
-			t.Fatalf("%s: %s, %v", method, r.Status, err)
-		}
-		return answer
-	}
+	call := o.caller("b")
 	session := call("Open", `{"ttl": "600s", "host": "<b id=markup>pod-7"}`).Session
 	for i := range 500 {
 		call("Acquire", fmt.Sprintf(`{"session": %q, "requestId": "%d", "lock": "tenant-%03[2]d", "label": "the importer"}`, session, i))

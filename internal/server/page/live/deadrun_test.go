@@ -25,9 +25,9 @@ func TestListSaysWhatBecomesOfADeadRun(t *testing.T) {
 		Reservation: &view.Reservation{Token: 7, Renewed: now.Add(-time.Minute), Until: now.Add(4 * time.Minute)},
 		Crontab:     view.Crontab{Name: "shop", File: "tab", Dir: "/srv"},
 	}
-	news, _ := jobsOf(withJobs{list: view.Jobs{At: now, Jobs: []view.Job{job}}})(t.Context())
+	list := jobsOf(t.Context(), withJobs{list: view.Jobs{At: now, Jobs: []view.Job{job}}})
 
-	d := news.Digests[job.Name]
+	d := list.Digests[job.Name]
 	if !strings.HasSuffix(d.Headline, "counts as failed at 04:05 CET, when its lease ends. It is not repeated (--attempts 1)") {
 		t.Errorf("the headline is %q", d.Headline)
 	}

@@ -2,12 +2,14 @@ package live
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/conchlock/conch/internal/access/rights"
 	"github.com/conchlock/conch/internal/jobs/runners"
-	"github.com/conchlock/conch/internal/sys/backoff"
 	"github.com/conchlock/conch/view"
 )
 
@@ -30,6 +32,9 @@ type Digest struct {
 func digest(j view.Job, crontabs runners.Crontabs, may *rights.Rights, now time.Time) Digest {
 	d := Digest{Advice: crontabs.Advice(&j, now), Next: j.NextRun(), NoRun: !j.HasRun()}
 	d.Steps = may.Advise(j.Name, d.Steps...)
+	if j.Crontab.Idle { // No runner would start it.
+		d.Next = time.Time{}
+	}
 	if local := j.In(now); local.Location() != now.Location() {
 		now, d.Zone = local, local.Location().String()
 	}
@@ -56,46 +61,66 @@ func digest(j view.Job, crontabs runners.Crontabs, may *rights.Rights, now time.
 	return d
 }
 
-// A question returns news even if the source has not answered. The news then say why.
-type question func(context.Context) (n News, answered bool)
-
-func jobsOf(s Source) question {
-	return func(ctx context.Context) (News, bool) {
-		list, err := s.Jobs(ctx, "")
-		if err != nil {
-			list = view.Jobs{Incomplete: err.Error()}
-		}
-		n := News{Jobs: &list, Crontabs: runners.Find(ctx, s.Look, list.Jobs).Describe(list.Jobs), Digests: make(map[string]Digest, len(list.Jobs))}
-		may := rights.Of(s)
-		for _, j := range list.Jobs {
-			d := digest(j, nil, may, list.At.Local())
-			// All lines of a crontab have the same advice, so the list keeps only the command for a rerun.
-			// A dead run also keeps the command that ends the wait.
-			if rerun := j.RerunLine("To run it again"); j.Unknown == nil && slices.Contains(d.Steps, rerun) {
-				d.Steps = []view.Action{rerun}
-			}
-			n.Digests[j.Name] = d
-		}
-		return n, err == nil
-	}
+// JobList is the list of all jobs.
+type JobList struct {
+	view.Jobs
+	Unanswered bool              `json:"unanswered,omitempty"` // The list is empty, and Incomplete has the error.
+	Digests    map[string]Digest `json:"digests"`              // by the name of the job
+	// Crontabs says where each crontab is active, and which versions its runners use.
+	Crontabs []string `json:"crontabs,omitempty"`
 }
 
-func historyOf(s Source, job string) question {
-	return func(ctx context.Context) (News, bool) {
-		history, err := s.History(ctx, job)
-		if err != nil {
-			history = view.History{Incomplete: err.Error()}
-		}
-		n := News{History: &history}
-		if j := history.Job; j != nil {
-			d := digest(*j, runners.Find(ctx, s.Look, []view.Job{*j}), rights.Of(s), history.At.Local())
-			if j.State != view.JobPaused && j.State != view.JobRetired { // Nothing starts such a job.
-				d.Steps = append(d.Steps, stopStep(*j, rights.Of(s)))
-			}
-			n.Digests = map[string]Digest{j.Name: d}
-		}
-		return n, err == nil
+func jobsOf(ctx context.Context, s Source) *JobList {
+	list, err := s.Jobs(ctx, "")
+	if err != nil {
+		return unanswered(err)
 	}
+
+	list.At = list.At.Local()
+	l := &JobList{Jobs: list, Crontabs: runners.Find(ctx, s.Look, list.Jobs).Describe(list.Jobs), Digests: make(map[string]Digest, len(list.Jobs))}
+	may := rights.Of(s)
+	for _, j := range list.Jobs {
+		d := digest(j, nil, may, list.At)
+		// All lines of a crontab have the same advice, so the list keeps only the command for a rerun.
+		// A dead run also keeps the command that ends the wait.
+		if rerun := j.RerunLine("To run it again"); j.Unknown == nil && slices.Contains(d.Steps, rerun) {
+			d.Steps = []view.Action{rerun}
+		}
+		l.Digests[j.Name] = d
+	}
+
+	// A date after the year 9999 must not keep the other news from the page.
+	if _, err := json.Marshal(l); err != nil {
+		return unanswered(fmt.Errorf("the answer of the peer cannot be shown: %w", err))
+	}
+	return l
+}
+
+func unanswered(err error) *JobList {
+	return &JobList{Jobs: view.Jobs{Incomplete: err.Error()}, Unanswered: true}
+}
+
+// Runs is the history of one job.
+type Runs struct {
+	view.History
+	Digest Digest `json:"digest"`
+}
+
+func runsOf(ctx context.Context, s Source, job string) (Runs, error) {
+	history, err := s.History(ctx, job)
+	j := history.Job
+	if err == nil && j == nil && history.Incomplete != "" {
+		err = errors.New(history.Incomplete)
+	}
+	if err != nil || j == nil {
+		return Runs{History: history}, err
+	}
+
+	d := digest(*j, runners.Find(ctx, s.Look, []view.Job{*j}), rights.Of(s), history.At.Local())
+	if j.State != view.JobPaused && j.State != view.JobRetired { // Nothing starts such a job.
+		d.Steps = append(d.Steps, stopStep(*j, rights.Of(s)))
+	}
+	return Runs{History: history, Digest: d}, nil
 }
 
 // stopStep is Job.StopEverywhere, with only the pause for a reader who may not end the job's open run.
@@ -104,22 +129,4 @@ func stopStep(j view.Job, may *rights.Rights) view.Action {
 		j.Running, j.Unknown = nil, nil
 	}
 	return j.StopEverywhere()
-}
-
-// poll repeats a question until the context ends: the longer the answer takes, the less often. A source
-// that cannot answer may still tell of locks.
-func poll(ctx context.Context, source int, tell func(News) error, ask question) {
-	for {
-		began := time.Now()
-		within, cancel := context.WithTimeout(ctx, patience)
-		n, answered := ask(within)
-		cancel()
-		rest := jobsRest
-		if answered {
-			rest = max(rest, 10*time.Since(began))
-		}
-		if n.Source = source; tell(n) != nil || !backoff.Sleep(ctx, rest) {
-			return
-		}
-	}
 }

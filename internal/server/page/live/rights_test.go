@@ -31,8 +31,11 @@ func TestPageOffersForceOnlyWithTheRight(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		news, _ := historyOf(hungJob{may: may}, "report")(t.Context())
-		steps := fmt.Sprint(news.Digests["report"].Steps)
+		runs, err := runsOf(t.Context(), hungJob{may: may}, "report")
+		if err != nil {
+			t.Fatal(err)
+		}
+		steps := fmt.Sprint(runs.Digest.Steps)
 		if strings.Contains(steps, "--force") != wantsForce || strings.Contains(steps, rights.AskOperator) == wantsForce {
 			t.Errorf("with the right %s, the steps are %s", right, steps)
 		}

@@ -1,23 +1,26 @@
 import type { Lock, Waiter } from "./cluster.js";
 import { get, h, patch } from "./dom.js";
+import { recentHolds } from "./holds.js";
 import type { Live } from "./live.js";
-import { share, who } from "./rows.js";
+import { noteLine, share, who } from "./rows.js";
 import { capital, duration } from "./words.js";
 
 const listed = 20; // waiters
 
-// showLock draws the chosen lock with its queue, and says what conch why says about it. A lock that
-// the user has not asked for is shown only while it is in use.
-export function showLock(live: Live): void {
+// showLock draws the chosen lock with its queue and its recent holds, and says what conch why says
+// about it. The lock of a job is shown only while it is in use.
+export function showLock(live: Live, closable: boolean): void {
   const lock = live.chosen;
   const waiters = lock?.waiters.slice(0, listed) ?? [];
   const more = lock ? lock.waiters.length + lock.more - waiters.length : 0;
-  patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", hidden: !lock && !live.asked },
-    h("h2", {}, `Lock ${live.lock}`),
-    h("div", { id: "why" }, ...sentences(live, lock).map((text: string): Node => h("p", {}, `${capital(text)}.`))),
+  const hidden = live.job ? !lock : !live.lock;
+  patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", tabindex: -1, hidden },
+    h("div", { class: "title" }, h("h2", {}, `Lock ${live.lock}`), h("button", { type: "button", class: "close", hidden: !closable }, "Close")),
+    h("div", { id: "why" }, ...sentences(live, lock).map((text: string): Node => h("p", {}, `${capital(text)}.`)), ...noteLine(lock?.holder)),
     h("p", { class: "note", hidden: waiters.length === 0 }, "Waiting, in this order as far as is known:"),
     h("ol", {}, ...waiters.map((w: Waiter): Node => waiterLine(w, live))),
     h("p", { class: "note", hidden: more === 0 }, `and ${more} more`),
+    h("div", { id: "holds" }, ...(live.job ? [] : recentHolds(live))),
   ));
 }
 
@@ -27,7 +30,7 @@ function sentences(live: Live, lock?: Lock): string[] {
   if (lock?.holder || lock?.lent || lock?.lapsing) {
     return [why];
   }
-  const doubt = live.unknown || (!lock && live.view?.more ? "too many locks are in use to list them all" : "");
+  const doubt = live.doubt(live.lock);
   const hasObstacle = Boolean(live.view?.blocked || lock?.waiters.length);
   const free = hasObstacle ? "cannot be acquired yet" : `not held${live.view?.silent?.length ? ", as far as is known" : ""}`;
   return [doubt ? `cannot tell whether ${live.lock} is held: ${doubt}` : free, why].filter(Boolean);

@@ -1,69 +1,82 @@
-import type { Job, Status } from "./cluster.js";
+import type { Finding, Job } from "./cluster.js";
 import { get, h, patch } from "./dom.js";
-import type { Live } from "./live.js";
+import { jobAddress, type Live } from "./live.js";
 import { peerChips } from "./peers.js";
-import { capital, count, list } from "./words.js";
+import { capital, count, datesIn, list } from "./words.js";
 
-interface Finding {
-  tone: "good" | "warn" | "bad" | "plain";
-  text: string;
-}
+const linked = 10; // jobs with a problem that a job's screen names
+const localDate = datesIn();
 
-// showHealth names the worst trouble in the headline and in the title of the tab. The other troubles
-// and the peers follow.
+// showHealth names the worst problem in the headline and in the title of the tab. Its details, the other
+// problems and the peers follow.
 export function showHealth(live: Live): void {
   const [worst, ...others] = findings(live);
-  const status = live.gone ? undefined : live.status;
-  const summary = status?.health.ready ? `Locks can be acquired at ${status.name}: ${status.summary}.` : "";
+  const [headline, ...more] = worst.text.split(/(?<=\.) (?=[A-Z])/);
+  const status = live.outage ? undefined : live.status;
+  const summary = status?.health.ready ? `Locks can be acquired at ${status.name}: ${status.summary}.` : `${capital(status?.summary ?? "")}.`;
   patch(get("#health"), h("section", { id: "health", class: worst.tone, role: "status" },
-    h("h2", {}, worst.text),
-    h("ul", {}, ...others.map((f: Finding): Node => h("li", {}, f.text))),
+    h("h2", {}, headline),
+    h("p", { hidden: more.length === 0 }, more.join(" ")),
+    h("ul", {}, ...others.map((f: Finding): Node => h("li", {}, f.text)), ...otherJobs(live)),
     h("p", { class: "cluster", hidden: !status }, ...peerChips(live), h("span", { class: "dim" }, summary)),
   ));
-  const title = [live.job, worst.text.replace(/\.$/, ""), "Conch"].filter(Boolean).join(" · ");
+
+  const title = [live.job, headline.replace(/\.$/, ""), "Conch"].filter(Boolean).join(" · ");
   if (document.title !== title) {
     document.title = title;
   }
 }
 
-// findings returns at least one finding, the worst first. All is well only once everything is known.
+// findings returns at least one finding, the worst first. All is well only if the server has found nothing.
 function findings(live: Live): Finding[] {
   const rate = (tone: Finding["tone"], ...texts: string[]): Finding[] => texts.filter(Boolean).map((text: string): Finding => ({ tone, text }));
-  if (live.gone) {
-    return rate("bad", live.gone, live.view ? "What follows is the last known state." : "");
+  if (live.outage) {
+    const { text, harmless, since } = live.outage;
+    return rate(harmless ? "warn" : "bad", text, live.view ? `What follows is the last known state, from ${localDate(new Date(since).toISOString())}.` : "");
   }
-  if (!live.status) {
-    return rate("plain", "Loading");
-  }
-  const { name, summary, health: { ready, reason } } = live.status;
+
+  // A sentence counts the jobs in each of these groups, because there can be hundreds.
   const jobs = live.jobs?.jobs ?? [];
   const inState = (state: string): Job[] => jobs.filter((j: Job): boolean => j.state === state);
-  const found = [
-    ...(ready ? [] : rate("bad", `Peer ${name} is not ready: ${summary}.`, `${live.view?.blocked ? capital(live.view.blocked) : reason}.`)),
-    ...rate("bad", aboutJobs([inState("hung"), "hangs", "hang"], [inState("failed"), "has failed", "have failed"], [inState("overdue"), "is overdue", "are overdue"])),
+  const [hung, failed, overdue] = ["hung", "failed", "overdue"].map(inState);
+  const forgotten = inState("paused").filter((j: Job): boolean => j.pause?.overlong === true && !j.crontab?.retired);
+  const counted = new Set([...hung, ...failed, ...overdue, ...forgotten].map((j: Job): string => j.name));
+  const uncounted = (live.findings ?? []).filter((f: Finding): boolean => !counted.has(f.job ?? ""));
+  const found = (tone: Finding["tone"]): string[] => uncounted.filter((f: Finding): boolean => f.tone === tone).map(sentence);
+
+  const problems = [
+    ...rate("bad", ...found("bad"), aboutJobs([hung, "hangs", "hang"], [failed, "has failed", "have failed"], [overdue, "is overdue", "are overdue"])),
     ...rate("warn",
-      ...warnings(live, live.status),
-      live.history?.incomplete && !live.history.job ? "The runs of this job are not known." : "",
+      ...found("warn"),
+      live.history.error && !live.history.value ? "The runs of this job are not known." : "",
       aboutJobs([inState("unknown"), "is in an unknown state", "are in an unknown state"]),
-      aboutJobs([jobs.filter((j: Job): boolean => j.pause?.overlong === true), "has been paused for over a week", "have been paused for over a week"]),
-      ready && live.jobs?.incomplete && live.status.algorithm === "relay" ? "The list of jobs may be incomplete." : "", // Only relay has jobs.
+      aboutJobs([forgotten, "has been paused for over a week", "have been paused for over a week"]),
     ),
   ];
-  return found.length > 0 ? found : live.jobs ? rate("good", "All is well.") : rate("plain", "Loading");
+  const doubts = rate("plain", ...found("plain"));
+  if (problems.length > 0) {
+    return [...problems, ...doubts];
+  }
+  if (!live.findings) {
+    return rate("plain", "Loading");
+  }
+  return doubts.length > 0 ? [...rate("plain", "No problem is known."), ...doubts] : rate("good", "All is well.");
 }
 
-function warnings(live: Live, { name, health }: Status): string[] {
-  const texts: string[] = [];
-  for (const voter of health.majority ? health.voters : []) { // Without a majority, they are named already.
-    if (!voter.votes && voter.name !== name) {
-      texts.push(voter.state === "down" ? `Voter ${voter.name} is down.` : `Voter ${voter.name} does not vote: ${voter.reason}.`);
-    }
+// sentence leaves the first letter of a job's name alone.
+function sentence({ text, job }: Finding): string {
+  return (job ? text : capital(text)).replace(/\.?$/, ".");
+}
+
+// otherJobs links from a job's screen to the other jobs that have a problem.
+function otherJobs(live: Live): Node[] {
+  const names = (live.findings ?? []).flatMap(({ job }: Finding): string[] => (job && job !== live.job ? [job] : []));
+  if (!live.job || live.outage || names.length === 0) {
+    return [];
   }
-  texts.push(...(health.warnings ?? []).map((warning: string): string => `Warning: ${warning}.`));
-  for (const warning of live.view?.warnings ?? []) {
-    texts.push(`Voter ${warning.peer}: ${warning.text}.`);
-  }
-  return texts;
+
+  const links = names.slice(0, linked).flatMap((name: string, i: number): (Node | string)[] => [i > 0 ? ", " : "", h("a", { href: `#${jobAddress(name)}` }, name)]);
+  return [h("li", {}, "See also ", ...links, names.length > linked ? ` and ${names.length - linked} more.` : ".")];
 }
 
 type Group = [jobs: Job[], one: string, many: string];

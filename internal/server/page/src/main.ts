@@ -54,16 +54,13 @@ class Page {
     this.written = address;
     this.loading = undefined;
     const [kind] = address.split("/");
-    const isLive = this.config.live === true && ["", "live", "job"].includes(kind);
-    document.documentElement.classList.toggle("live", isLive);
-    if (isLive) {
+    if (this.config.live) { // A cluster's page has no engine for the playground.
+      document.documentElement.classList.add("live");
       this.live ??= this.watch();
       this.live.open(kind, unescaped(address.slice(kind.length + 1))); // An @ in it is part of the name.
       return;
     }
     document.title = "Conch playground";
-    this.live?.close();
-    this.live = undefined;
     const [name, place] = address.split("@").map(unescaped);
     await this.openRun(name, place === undefined ? undefined : Number(place) || 0);
     if (!name && !still()) {

@@ -1,54 +1,104 @@
 import { copy } from "./advice.js";
-import { isLead, type Link, type Lock } from "./cluster.js";
+import type { Link } from "./cluster.js";
 import { showLock } from "./detail.js";
-import { get, h, patch, still } from "./dom.js";
+import { get, h, patch } from "./dom.js";
+import { keepingFocus } from "./focus.js";
 import { showHealth } from "./health.js";
 import { showHistory } from "./history.js";
 import { jobRows, stateFilters } from "./jobs.js";
 import type { Live } from "./live.js";
 import { peerRows } from "./peers.js";
-import { leaderRow, lockRow } from "./rows.js";
-import { type Row, Table } from "./table.js";
-import { capital, count } from "./words.js";
+import { leaderRows, lockRows } from "./rows.js";
+import { matches, type Row, Table, wordsOf } from "./table.js";
+import { count } from "./words.js";
+
+// The sections that an address can name, with their selectors.
+const sections = new Map([["jobs", "#jobs"], ["leaders", "#leaders"], ["locks", "#locks"], ["peers", "#members"]]);
 
 // Overview shows a running cluster to its operators: health, jobs, leaders, locks and peers, or the
 // history of one job.
 export class Overview {
   private readonly filter = get<HTMLInputElement>("#filter");
   private readonly redraw = (): void => this.update();
-  private readonly jobs = new Table("jobs", "No job has run with conch cron, --schedule, --every or --once.", this.redraw);
+  private readonly jobs = new Table("jobs", "No job has run from a crontab, or with a schedule or a key.", this.redraw);
   private readonly leaders = new Table("leaders", "Nobody leads, or wants to.", this.redraw);
   private readonly locks = new Table("locks", "No lock is held or waited for.", this.redraw);
   private readonly peers = new Table("members", "No peer has answered yet.", this.redraw);
   private readonly runs = new Table("runs", "No run is recorded.", this.redraw);
   private live?: Live;
   private job = ""; // whose history was shown last
+  private section = ""; // the last one that was scrolled to
+  private position = 0; // of the overview, while a job takes its place
 
   constructor() {
-    this.filter.addEventListener("input", this.redraw);
-    get("#overview").addEventListener("click", (e: Event): void => {
-      const target = e.target as HTMLElement;
-      const { lock, filter } = target.dataset;
-      if (target.matches(".copy")) {
-        void copy(target);
-      } else if (filter !== undefined) {
-        this.filter.value = this.filter.value === filter ? "" : filter;
-        this.update();
-      } else if (lock !== undefined) {
-        this.live?.choose(lock);
-        get("#lock").scrollIntoView({ block: "nearest", behavior: still() ? "instant" : "smooth" });
+    this.filter.addEventListener("input", (): void => this.filterChanged());
+    get("#overview").addEventListener("click", (e: Event): void => this.click(e.target as HTMLElement));
+    addEventListener("keydown", (e: KeyboardEvent): void => {
+      if (e.key === "Escape") {
+        this.closeLock();
       }
     });
   }
 
   // show draws what is known now.
   show(live: Live): void {
-    if (live.job !== this.job && live.job !== "") {
-      scrollTo(0, 0);
+    const before = this.job;
+    if (live.job && !before) {
+      this.position = scrollY;
     }
     this.job = live.job;
     this.live = live;
     this.update();
+
+    if (live.job && live.job !== before) {
+      scrollTo(0, 0);
+    } else if (before && !live.job) {
+      scrollTo(0, this.position);
+      focusOn("data-job", before);
+    }
+    // The jobs come last, and move the other sections.
+    if (live.section !== this.section && (live.jobs || live.jobsDoubt)) {
+      this.section = live.section;
+      const selector = sections.get(live.section);
+      if (selector) {
+        get(selector).scrollIntoView();
+      }
+    }
+  }
+
+  private click(target: HTMLElement): void {
+    const { lock, filter } = target.dataset;
+    if (target.matches(".copy")) {
+      void copy(target);
+    } else if (target.matches(".close")) {
+      this.closeLock();
+    } else if (filter !== undefined) {
+      this.filter.value = this.filter.value === filter ? "" : filter;
+      this.filterChanged();
+    } else if (lock !== undefined) {
+      this.live?.choose(lock);
+      get("#lock").focus({ preventScroll: true });
+    }
+  }
+
+  // filterChanged closes the panel of a lock that the filter hides.
+  private filterChanged(): void {
+    const live = this.live;
+    if (live?.lock && isClosable()) {
+      const row = [...leaderRows(live), ...lockRows(live, true)].find((r: Row): boolean => r.name === live.lock);
+      if (!matches(row ?? { name: live.lock, words: "" }, wordsOf(this.filter.value))) {
+        live.choose("");
+      }
+    }
+    this.update();
+  }
+
+  private closeLock(): void {
+    const lock = this.live?.lock;
+    if (lock && isClosable()) {
+      this.live?.choose("");
+      focusOn("data-lock", lock);
+    }
   }
 
   private update(): void {
@@ -56,29 +106,54 @@ export class Overview {
     if (!live) {
       return;
     }
-    get("#overview").classList.toggle("stale", live.gone !== "");
+
+    get("#overview").classList.toggle("stale", live.outage !== undefined);
     get("#overview").classList.toggle("of-job", live.job !== "");
-    showHealth(live);
-    showLock(live);
-    if (live.job) {
-      showHistory(live, this.runs);
-    } else {
-      this.showTables(live);
-    }
+    keepingFocus((): void => {
+      showHealth(live);
+      showLock(live, isClosable());
+      if (live.job) {
+        showHistory(live, this.runs);
+      } else {
+        this.showTables(live);
+      }
+    });
   }
 
   private showTables(live: Live): void {
-    const words = this.filter.value.toLowerCase().split(/\s+/).filter(Boolean);
+    const words = wordsOf(this.filter.value);
+    const pending = live.outage ? "Not known." : "Loading";
+
+    patch(get("#states"), h("p", { id: "states" }, ...stateFilters(live.jobs?.jobs ?? [], words)));
+    patch(get("#crontabs"), h("div", { id: "crontabs", class: "dim" }, ...(live.jobs?.crontabs ?? []).map((text: string): Node => h("p", {}, text))));
+    get("#jobs").classList.toggle("old", live.jobs !== undefined && live.jobsDoubt !== "");
+    this.jobs.show(jobRows(live, words.length > 0), words, live.jobs || live.jobsDoubt ? aboutJobs(live) : pending);
+
     const unlisted = live.view?.more ? `At least ${count(live.view.more, "more lock is", "more locks are")} in use, and not listed.` : "";
     const unknown = live.unknown && `Locks may be held that are not shown: ${live.unknown}.`;
-    const incomplete = live.jobs?.incomplete ? `Jobs or runs may be missing: ${live.view?.blocked || live.jobs.incomplete}.` : capital(live.jobs?.warning ?? "");
-    patch(get("#states"), h("p", { id: "states" }, ...stateFilters(live.jobs?.jobs ?? [], words)));
-    patch(get("#crontabs"), h("div", { id: "crontabs", class: "dim" }, ...live.crontabs.map((text: string): Node => h("p", {}, text))));
-    const others = live.locks.filter((l: Lock): boolean => !isLead(l));
-    this.jobs.show(jobRows(live, words.length > 0), words, live.jobs ? incomplete : "Loading");
-    this.leaders.show(live.locks.filter(isLead).map((l: Lock): Row => leaderRow(l, live)), words, live.view ? unknown || unlisted : "Loading");
-    this.locks.show(others.map((l: Lock): Row => lockRow(l, live)), words, live.view ? unknown || unlisted : "Loading");
+    const missing = live.view ? unknown || unlisted : pending;
+    this.leaders.show(leaderRows(live), words, missing, live.lock);
+    this.locks.show(lockRows(live, words.length > 0), words, missing, live.lock);
+
     const alone = live.status?.links.length && live.status.links.every((l: Link): boolean => !l.up);
     this.peers.show(peerRows(live), words, alone ? "This peer reaches no other peer. It may be cut off while the others go on." : "");
   }
+}
+
+// aboutJobs says why the list of jobs cannot be trusted, or returns "".
+function aboutJobs({ jobs, jobsDoubt, view }: Live): string {
+  if (jobs && jobsDoubt) {
+    return `This is the last known list of jobs: ${view?.blocked || jobsDoubt}.`;
+  }
+  const doubt = jobsDoubt || jobs?.incomplete;
+  return doubt ? `Jobs or runs may be missing: ${view?.blocked || doubt}.` : "";
+}
+
+// isClosable reports whether the panel of a lock can be closed. A job's screen and the demo always show one lock.
+function isClosable(): boolean {
+  return !document.querySelector(".of-job, .demo");
+}
+
+function focusOn(attribute: string, name: string): void {
+  document.querySelector<HTMLElement>(`.listing [${attribute}="${CSS.escape(name)}"]`)?.focus({ preventScroll: true });
 }

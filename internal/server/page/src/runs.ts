@@ -28,7 +28,9 @@ function took(run: Entry): string {
 
 function detail({ result, count = 1, last, exit_code, error = "" }: Entry, date: DateWriter): string {
   if (result === "no success") {
-    return count > 1 && last ? `${count}${count >= maxGap ? " or more" : ""} times, until ${date(last)}` : "";
+    // The record keeps only the latest failures, so an older one cannot be told from a missed run.
+    const times = count > 1 && last ? ` ${count}${count >= maxGap ? " or more" : ""} times, until ${date(last)}` : "";
+    return `failed or missed${times}`;
   }
   const code = exit_code ? `exit code ${exit_code}` : "";
   const how = code && (error.endsWith(code) ? code : `${code}: ${error}`);

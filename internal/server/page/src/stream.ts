@@ -1,6 +1,21 @@
 const patience = 4000; // milliseconds without a byte after which a connection is dead. The server sends a beat each second.
 const retry = 1000; // milliseconds before the next connection
 
+export const noAnswer = "The server of this page does not answer. The page keeps trying.";
+
+// failureOf returns a sentence about a connection that has ended with a status, or without one.
+function failureOf(status?: number): string {
+  switch (status) {
+    case 404: // Each start of conch ui makes a new secret.
+      return "The address of this page has expired. Open the one that conch ui has printed last.";
+    case 401:
+    case 403:
+      return "The server of this page refuses this browser. Reload the page to see why.";
+    default:
+      return noAnswer;
+  }
+}
+
 // Stream reads server-sent events, and connects again if the connection breaks or falls silent.
 // EventSource cannot do that: it does not show whether a long event is still arriving on a slow link.
 export class Stream {
@@ -8,8 +23,8 @@ export class Stream {
   private closed = false;
   private timer?: number; // gives up the connection, or begins the next one
 
-  // Take is called with the data of each event, and lost after each connection that has failed.
-  constructor(private readonly address: string, private readonly take: (data: string) => void, private readonly lost: () => void) {
+  // Take is called with the data of each event, and lost with a sentence after each connection that has failed.
+  constructor(private readonly address: string, private readonly take: (data: string) => void, private readonly lost: (why: string) => void) {
     void this.connect();
   }
 
@@ -33,7 +48,7 @@ export class Stream {
     this.connection.abort();
     clearTimeout(this.timer);
     this.timer = setTimeout((): void => void this.connect(), retry);
-    this.lost();
+    this.lost(failureOf(response?.status));
   }
 
   // read passes on events until the connection ends.

@@ -13,6 +13,17 @@ export interface Row {
 
 const few = 12; // A table shows so many rows until somebody wants all.
 
+// wordsOf splits a filter. An accent is the same whether it is typed with its letter or after it.
+export function wordsOf(filter: string): string[] {
+  return filter.normalize().toLowerCase().split(/\s+/).filter(Boolean);
+}
+
+// matches reports whether a row has all words of a filter.
+export function matches(row: Pick<Row, "name" | "words">, filter: string[]): boolean {
+  const text = filter.length > 0 ? `${row.name} ${row.words}`.normalize().toLowerCase() : "";
+  return filter.every((word: string): boolean => text.includes(word));
+}
+
 // Table is a section with a row for each of some jobs, runs, locks or peers. What is there stays in place while its
 // text changes: a button that is replaced in the middle of a click does nothing.
 export class Table {
@@ -38,13 +49,12 @@ export class Table {
     get(`#${id}`).append(this.note, this.more);
   }
 
-  // show lists the rows that have all words of the filter. Missing says why rows may be missing.
-  show(rows: Row[], filter: string[], missing: string): void {
-    const matching = rows.filter((r: Row): boolean => {
-      const text = `${r.name} ${r.words}`.toLowerCase();
-      return filter.every((word: string): boolean => text.includes(word));
-    });
-    this.draw(this.all ? matching : matching.slice(0, few));
+  // show lists the rows that have all words of the filter. Missing says why rows may be missing. A shortened
+  // table keeps the chosen row, and the one that has the focus.
+  show(rows: Row[], filter: string[], missing: string, chosen?: string): void {
+    const matching = rows.filter((r: Row): boolean => matches(r, filter));
+    const hasFocus = (r: Row): boolean => ["row", "below"].some((kind: string): boolean => this.shown.get(`${kind} ${r.name}`)?.contains(document.activeElement) === true);
+    this.draw(matching.filter((r: Row, i: number): boolean => this.all || i < few || r.name === chosen || hasFocus(r)));
     this.total.textContent = missing && rows.length === 0 ? "" : filter.length > 0 ? `${matching.length} of ${rows.length}` : String(rows.length);
     this.note.textContent = missing || (rows.length === 0 ? this.none : matching.length === 0 ? "None matches the filter." : "");
     patch(this.more, h("button", { type: "button", class: "more", hidden: matching.length <= few }, this.all ? "Show fewer" : `Show all ${matching.length}`));

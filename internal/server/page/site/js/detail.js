@@ -1,19 +1,21 @@
 import { get, h, patch } from "./dom.js";
-import { share, who } from "./rows.js";
+import { recentHolds } from "./holds.js";
+import { noteLine, share, who } from "./rows.js";
 import { capital, duration } from "./words.js";
 const listed = 20;
-export function showLock(live) {
+export function showLock(live, closable) {
     const lock = live.chosen;
     const waiters = lock?.waiters.slice(0, listed) ?? [];
     const more = lock ? lock.waiters.length + lock.more - waiters.length : 0;
-    patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", hidden: !lock && !live.asked }, h("h2", {}, `Lock ${live.lock}`), h("div", { id: "why" }, ...sentences(live, lock).map((text) => h("p", {}, `${capital(text)}.`))), h("p", { class: "note", hidden: waiters.length === 0 }, "Waiting, in this order as far as is known:"), h("ol", {}, ...waiters.map((w) => waiterLine(w, live))), h("p", { class: "note", hidden: more === 0 }, `and ${more} more`)));
+    const hidden = live.job ? !lock : !live.lock;
+    patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", tabindex: -1, hidden }, h("div", { class: "title" }, h("h2", {}, `Lock ${live.lock}`), h("button", { type: "button", class: "close", hidden: !closable }, "Close")), h("div", { id: "why" }, ...sentences(live, lock).map((text) => h("p", {}, `${capital(text)}.`)), ...noteLine(lock?.holder)), h("p", { class: "note", hidden: waiters.length === 0 }, "Waiting, in this order as far as is known:"), h("ol", {}, ...waiters.map((w) => waiterLine(w, live))), h("p", { class: "note", hidden: more === 0 }, `and ${more} more`), h("div", { id: "holds" }, ...(live.job ? [] : recentHolds(live)))));
 }
 function sentences(live, lock) {
     const why = live.explain(live.lock);
     if (lock?.holder || lock?.lent || lock?.lapsing) {
         return [why];
     }
-    const doubt = live.unknown || (!lock && live.view?.more ? "too many locks are in use to list them all" : "");
+    const doubt = live.doubt(live.lock);
     const hasObstacle = Boolean(live.view?.blocked || lock?.waiters.length);
     const free = hasObstacle ? "cannot be acquired yet" : `not held${live.view?.silent?.length ? ", as far as is known" : ""}`;
     return [doubt ? `cannot tell whether ${live.lock} is held: ${doubt}` : free, why].filter(Boolean);

@@ -1,46 +1,56 @@
 import { get, h, patch } from "./dom.js";
+import { jobAddress } from "./live.js";
 import { peerChips } from "./peers.js";
-import { capital, count, list } from "./words.js";
+import { capital, count, datesIn, list } from "./words.js";
+const linked = 10;
+const localDate = datesIn();
 export function showHealth(live) {
     const [worst, ...others] = findings(live);
-    const status = live.gone ? undefined : live.status;
-    const summary = status?.health.ready ? `Locks can be acquired at ${status.name}: ${status.summary}.` : "";
-    patch(get("#health"), h("section", { id: "health", class: worst.tone, role: "status" }, h("h2", {}, worst.text), h("ul", {}, ...others.map((f) => h("li", {}, f.text))), h("p", { class: "cluster", hidden: !status }, ...peerChips(live), h("span", { class: "dim" }, summary))));
-    const title = [live.job, worst.text.replace(/\.$/, ""), "Conch"].filter(Boolean).join(" · ");
+    const [headline, ...more] = worst.text.split(/(?<=\.) (?=[A-Z])/);
+    const status = live.outage ? undefined : live.status;
+    const summary = status?.health.ready ? `Locks can be acquired at ${status.name}: ${status.summary}.` : `${capital(status?.summary ?? "")}.`;
+    patch(get("#health"), h("section", { id: "health", class: worst.tone, role: "status" }, h("h2", {}, headline), h("p", { hidden: more.length === 0 }, more.join(" ")), h("ul", {}, ...others.map((f) => h("li", {}, f.text)), ...otherJobs(live)), h("p", { class: "cluster", hidden: !status }, ...peerChips(live), h("span", { class: "dim" }, summary))));
+    const title = [live.job, headline.replace(/\.$/, ""), "Conch"].filter(Boolean).join(" · ");
     if (document.title !== title) {
         document.title = title;
     }
 }
 function findings(live) {
     const rate = (tone, ...texts) => texts.filter(Boolean).map((text) => ({ tone, text }));
-    if (live.gone) {
-        return rate("bad", live.gone, live.view ? "What follows is the last known state." : "");
+    if (live.outage) {
+        const { text, harmless, since } = live.outage;
+        return rate(harmless ? "warn" : "bad", text, live.view ? `What follows is the last known state, from ${localDate(new Date(since).toISOString())}.` : "");
     }
-    if (!live.status) {
-        return rate("plain", "Loading");
-    }
-    const { name, summary, health: { ready, reason } } = live.status;
     const jobs = live.jobs?.jobs ?? [];
     const inState = (state) => jobs.filter((j) => j.state === state);
-    const found = [
-        ...(ready ? [] : rate("bad", `Peer ${name} is not ready: ${summary}.`, `${live.view?.blocked ? capital(live.view.blocked) : reason}.`)),
-        ...rate("bad", aboutJobs([inState("hung"), "hangs", "hang"], [inState("failed"), "has failed", "have failed"], [inState("overdue"), "is overdue", "are overdue"])),
-        ...rate("warn", ...warnings(live, live.status), live.history?.incomplete && !live.history.job ? "The runs of this job are not known." : "", aboutJobs([inState("unknown"), "is in an unknown state", "are in an unknown state"]), aboutJobs([jobs.filter((j) => j.pause?.overlong === true), "has been paused for over a week", "have been paused for over a week"]), ready && live.jobs?.incomplete && live.status.algorithm === "relay" ? "The list of jobs may be incomplete." : ""),
+    const [hung, failed, overdue] = ["hung", "failed", "overdue"].map(inState);
+    const forgotten = inState("paused").filter((j) => j.pause?.overlong === true && !j.crontab?.retired);
+    const counted = new Set([...hung, ...failed, ...overdue, ...forgotten].map((j) => j.name));
+    const uncounted = (live.findings ?? []).filter((f) => !counted.has(f.job ?? ""));
+    const found = (tone) => uncounted.filter((f) => f.tone === tone).map(sentence);
+    const problems = [
+        ...rate("bad", ...found("bad"), aboutJobs([hung, "hangs", "hang"], [failed, "has failed", "have failed"], [overdue, "is overdue", "are overdue"])),
+        ...rate("warn", ...found("warn"), live.history.error && !live.history.value ? "The runs of this job are not known." : "", aboutJobs([inState("unknown"), "is in an unknown state", "are in an unknown state"]), aboutJobs([forgotten, "has been paused for over a week", "have been paused for over a week"])),
     ];
-    return found.length > 0 ? found : live.jobs ? rate("good", "All is well.") : rate("plain", "Loading");
+    const doubts = rate("plain", ...found("plain"));
+    if (problems.length > 0) {
+        return [...problems, ...doubts];
+    }
+    if (!live.findings) {
+        return rate("plain", "Loading");
+    }
+    return doubts.length > 0 ? [...rate("plain", "No problem is known."), ...doubts] : rate("good", "All is well.");
 }
-function warnings(live, { name, health }) {
-    const texts = [];
-    for (const voter of health.majority ? health.voters : []) {
-        if (!voter.votes && voter.name !== name) {
-            texts.push(voter.state === "down" ? `Voter ${voter.name} is down.` : `Voter ${voter.name} does not vote: ${voter.reason}.`);
-        }
+function sentence({ text, job }) {
+    return (job ? text : capital(text)).replace(/\.?$/, ".");
+}
+function otherJobs(live) {
+    const names = (live.findings ?? []).flatMap(({ job }) => (job && job !== live.job ? [job] : []));
+    if (!live.job || live.outage || names.length === 0) {
+        return [];
     }
-    texts.push(...(health.warnings ?? []).map((warning) => `Warning: ${warning}.`));
-    for (const warning of live.view?.warnings ?? []) {
-        texts.push(`Voter ${warning.peer}: ${warning.text}.`);
-    }
-    return texts;
+    const links = names.slice(0, linked).flatMap((name, i) => [i > 0 ? ", " : "", h("a", { href: `#${jobAddress(name)}` }, name)]);
+    return [h("li", {}, "See also ", ...links, names.length > linked ? ` and ${names.length - linked} more.` : ".")];
 }
 function aboutJobs(...all) {
     const groups = all.filter(([jobs]) => jobs.length > 0);

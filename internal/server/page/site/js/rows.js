@@ -1,14 +1,56 @@
-import { holders, hostsOf } from "./cluster.js";
+import { holders, hostsOf, isLead, ownLock } from "./cluster.js";
 import { h } from "./dom.js";
 import { count, duration, list } from "./words.js";
-export function lockRow(lock, live) {
-    return { name: lock.name, head: () => lockButton(lock, live), words: callers(lock), cells: () => [holdersCell(lock, live), waitersCell(lock, "waiter", live)] };
+const uses = {
+    failures: "Conch's count of a leader's failures",
+    runners: "the runners of a crontab",
+    check: "Conch's check of a crontab",
+    alerts: "the lock of conch alerts",
+};
+export function lockRows(live, filtered) {
+    const queue = (lock) => lock.waiters.length + lock.more;
+    return live.locks
+        .filter((lock) => !isLead(lock) && (filtered || !ownLock(live.view, lock.name)))
+        .sort((a, b) => queue(b) - queue(a) || byName(a, b))
+        .map((lock) => rowOf(lock, live, () => waitersCell(lock, "waiter", live)));
 }
-export function leaderRow(lock, live) {
-    return { name: lock.name, head: () => lockButton(lock, live), words: callers(lock), cells: () => [holdersCell(lock, live), waitersCell(lock, "candidate")] };
+export function leaderRows(live) {
+    const services = new Map(live.locks.filter(isLead).map((lock) => [lock.name, lock]));
+    const failures = new Map();
+    for (const lock of live.locks) {
+        const own = ownLock(live.view, lock.name);
+        if (own?.use === "failures" && lock.holder) {
+            failures.set(own.of, holders(lock));
+            services.set(own.of, live.locks.find((l) => l.name === own.of) ?? { name: own.of, waiters: [], more: 0 });
+        }
+    }
+    return [...services.values()]
+        .sort((a, b) => Number(failures.has(b.name)) - Number(failures.has(a.name)) || byName(a, b))
+        .map((lock) => rowOf(lock, live, () => waitersCell(lock, "candidate"), failures.get(lock.name)));
+}
+function byName(a, b) {
+    return a.name < b.name ? -1 : 1;
+}
+function rowOf(lock, live, waiters, failures = []) {
+    return {
+        name: lock.name,
+        words: [callers(lock), lock.holder?.note, ...failures.map((f) => `failed ${f.label}`)].join(" "),
+        head: () => lockButton(lock, live),
+        cells: () => [[...holdersCell(lock, live), ...failuresLine(failures, live)], waiters()],
+    };
 }
 function lockButton({ name }, live) {
-    return [h("button", { type: "button", "data-lock": name, "aria-pressed": String(name === live.lock) }, name)];
+    const own = ownLock(live.view, name);
+    const button = h("button", { type: "button", "data-lock": name, "aria-pressed": String(name === live.lock) }, name);
+    return own ? [button, h("small", {}, uses[own.use])] : [button];
+}
+function failuresLine(failures, live) {
+    const [last] = [...failures].sort((a, b) => live.age(a.since) - live.age(b.since));
+    if (!last) {
+        return [];
+    }
+    const cause = h("small", {}, `${failures.length > 1 ? "the last " : ""}${duration(live.age(last.since))} ago: ${last.label ?? "no cause is known"}`);
+    return [h("p", { class: "failures" }, badge(failures.length > 1 ? "bad" : "warn", count(failures.length, "recent failure")), cause)];
 }
 function callers(lock) {
     const reservation = lock.holder?.reservation;
@@ -19,7 +61,8 @@ function callers(lock) {
 function holdersCell(lock, live) {
     const all = holders(lock);
     if (all.length === 0) {
-        return [badge("warn", lock.lent || lock.lapsing || live.unknown ? "unknown" : "nobody"), h("small", {}, live.explain(lock.name))];
+        const doubt = live.doubt(lock.name);
+        return [badge("warn", lock.lent || lock.lapsing || doubt ? "unknown" : "nobody"), h("small", {}, live.explain(lock.name) || doubt)];
     }
     return [h("ul", { class: "holders" }, ...all.flatMap((holder) => [
             ...(holder.reservation ? [reservationLine(holder.reservation, live)] : []),
@@ -33,7 +76,10 @@ function reservationLine({ label = "", since, until, token, ended }, live) {
 function holderLine(holder, live) {
     const facts = [`for ${duration(live.age(holder.since))}`, share(holder), `token ${holder.token}`].filter(Boolean);
     const trouble = holder.silent ? "its peer does not answer" : holder.ended ? "told to leave" : "";
-    return h("li", {}, ...who(holder), ...(trouble ? [badge("warn", trouble)] : []), h("small", {}, facts.join(", ")));
+    return h("li", {}, ...who(holder), ...(trouble ? [badge("warn", trouble)] : []), h("small", {}, facts.join(", ")), ...noteLine(holder));
+}
+export function noteLine(holder) {
+    return holder?.note ? [h("small", { class: "leader-note" }, "Note: ", h("code", {}, holder.note))] : [];
 }
 export function who(caller) {
     const machine = caller.host ? [" on ", h("b", {}, caller.host)] : [];

@@ -21,7 +21,8 @@ function took(run) {
 }
 function detail({ result, count = 1, last, exit_code, error = "" }, date) {
     if (result === "no success") {
-        return count > 1 && last ? `${count}${count >= maxGap ? " or more" : ""} times, until ${date(last)}` : "";
+        const times = count > 1 && last ? ` ${count}${count >= maxGap ? " or more" : ""} times, until ${date(last)}` : "";
+        return `failed or missed${times}`;
     }
     const code = exit_code ? `exit code ${exit_code}` : "";
     const how = code && (error.endsWith(code) ? code : `${code}: ${error}`);

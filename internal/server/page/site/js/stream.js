@@ -1,5 +1,17 @@
 const patience = 4000;
 const retry = 1000;
+export const noAnswer = "The server of this page does not answer. The page keeps trying.";
+function failureOf(status) {
+    switch (status) {
+        case 404:
+            return "The address of this page has expired. Open the one that conch ui has printed last.";
+        case 401:
+        case 403:
+            return "The server of this page refuses this browser. Reload the page to see why.";
+        default:
+            return noAnswer;
+    }
+}
 export class Stream {
     address;
     take;
@@ -31,7 +43,7 @@ export class Stream {
         this.connection.abort();
         clearTimeout(this.timer);
         this.timer = setTimeout(() => void this.connect(), retry);
-        this.lost();
+        this.lost(failureOf(response?.status));
     }
     async read(reader) {
         let rest = "";

@@ -1,5 +1,12 @@
 import { get, h, patch } from "./dom.js";
 const few = 12;
+export function wordsOf(filter) {
+    return filter.normalize().toLowerCase().split(/\s+/).filter(Boolean);
+}
+export function matches(row, filter) {
+    const text = filter.length > 0 ? `${row.name} ${row.words}`.normalize().toLowerCase() : "";
+    return filter.every((word) => text.includes(word));
+}
 export class Table {
     id;
     none;
@@ -24,12 +31,10 @@ export class Table {
         });
         get(`#${id}`).append(this.note, this.more);
     }
-    show(rows, filter, missing) {
-        const matching = rows.filter((r) => {
-            const text = `${r.name} ${r.words}`.toLowerCase();
-            return filter.every((word) => text.includes(word));
-        });
-        this.draw(this.all ? matching : matching.slice(0, few));
+    show(rows, filter, missing, chosen) {
+        const matching = rows.filter((r) => matches(r, filter));
+        const hasFocus = (r) => ["row", "below"].some((kind) => this.shown.get(`${kind} ${r.name}`)?.contains(document.activeElement) === true);
+        this.draw(matching.filter((r, i) => this.all || i < few || r.name === chosen || hasFocus(r)));
         this.total.textContent = missing && rows.length === 0 ? "" : filter.length > 0 ? `${matching.length} of ${rows.length}` : String(rows.length);
         this.note.textContent = missing || (rows.length === 0 ? this.none : matching.length === 0 ? "None matches the filter." : "");
         patch(this.more, h("button", { type: "button", class: "more", hidden: matching.length <= few }, this.all ? "Show fewer" : `Show all ${matching.length}`));

@@ -32,6 +32,7 @@ type job struct {
 func main() {
 	n := flag.Int("jobs", 8, "number of jobs, at least 8")
 	crontab := flag.String("crontab", "", "make the jobs the lines of a crontab with this `name`")
+	tenants := flag.String("tenants", "tenant-%03d/export", "`format` of the names of the jobs after the eighth")
 	flag.Parse()
 	// Every run is over by now, and no other is due during a test.
 	daily := func(ago time.Duration) string { return fmt.Sprintf("0 %d * * *", time.Now().UTC().Add(-ago).Hour()) }
@@ -51,7 +52,7 @@ func main() {
 		if i%100 == 0 {
 			story = "sff"
 		}
-		jobs = append(jobs, job{name: fmt.Sprintf("tenant-%03d/export", i), cron: daily(2 * time.Hour), took: time.Minute, story: story})
+		jobs = append(jobs, job{name: fmt.Sprintf(*tenants, i), cron: daily(2 * time.Hour), took: time.Minute, story: story})
 	}
 	if *crontab != "" {
 		jobs = asLines(jobs, *crontab)

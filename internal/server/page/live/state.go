@@ -1,0 +1,97 @@
+package live
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/conchlock/conch/view"
+)
+
+// state has the latest answers of a source, and decides what the page is told. It is pure.
+type state struct {
+	status  *view.Status
+	locks   *view.View
+	came    time.Time // when locks came
+	jobs    *JobList
+	leaders map[string]view.Holder // the result of leadersOf
+	mute    []view.Problem         // the voters that have failed the probe
+
+	due      parts // what the page has yet to be told
+	heldBack bool  // The view waits for a status that agrees with it.
+
+	// These are as the page has them.
+	shown    *Locks
+	why      map[string]string
+	findings []Finding
+}
+
+// parts names some parts of News.
+type parts struct{ peer, view, jobs, why, findings bool }
+
+func (s *state) setStatus(status *view.Status) {
+	s.status, s.heldBack = status, false
+	s.due.peer, s.due.findings = true, true
+}
+
+// setLocks leaves the findings to the next tick, because views can come many times a second.
+func (s *state) setLocks(v *view.View, came time.Time) {
+	// A peer that has restarted has no majority at first. Only its status tells that this is harmless.
+	losesMajority := s.locks != nil && s.locks.Blocked == "" && v.Blocked != ""
+	if losesMajority && s.status != nil && s.status.Health.Majority {
+		s.heldBack = true
+	}
+	s.locks, s.came, s.due.view = v, came, true
+}
+
+func (s *state) setJobs(list *JobList) {
+	s.jobs, s.due.jobs, s.due.findings = list, true, true
+}
+
+func (s *state) setLeaders(leaders map[string]view.Holder) {
+	isSame := func(a, b view.Holder) bool { return a.Token == b.Token && a.Note == b.Note }
+	if !maps.EqualFunc(leaders, s.leaders, isSame) {
+		s.leaders, s.due.view = leaders, true
+	}
+}
+
+// tick is called each second.
+func (s *state) tick() {
+	s.heldBack, s.due.why, s.due.findings = false, true, true
+}
+
+// news returns what has changed since the last call.
+func (s *state) news(now time.Time) (n News, isNew bool) {
+	if s.status == nil || s.locks == nil || s.heldBack {
+		return n, false
+	}
+	due := s.due
+	s.due = parts{}
+
+	if due.peer {
+		n.Peer = peerOf(*s.status)
+	}
+	if due.jobs {
+		n.Jobs = s.jobs
+	}
+	if due.view {
+		s.shown = locksOf(*s.locks, s.leaders)
+		n.View = s.shown
+		n.View.At = s.locks.At.Add(now.Sub(s.came)) // The page sets its clock by this.
+	}
+	if due.view || due.why {
+		why := explain(&s.shown.View, s.locks.At.Add(now.Sub(s.came))) // The times in a view are by the clock of its peer.
+		if due.view || !maps.Equal(why, s.why) {
+			n.Why, s.why = why, why
+		}
+	}
+	if due.findings {
+		found := find(*s.status, s.locks, s.jobs, s.mute)
+		isKnown := len(found) > 0 || s.jobs != nil
+		isOther := s.findings == nil || !slices.Equal(found, s.findings)
+		if isKnown && isOther {
+			n.Findings, s.findings = found, found
+		}
+	}
+	return n, n.Peer != nil || n.Jobs != nil || n.Why != nil || n.Findings != nil
+}

@@ -1,0 +1,135 @@
+package live
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/conchlock/conch/internal/health/problems"
+	"github.com/conchlock/conch/view"
+)
+
+var noon = time.Date(2027, 1, 8, 12, 0, 0, 0, time.UTC)
+
+func healthy() *view.Status {
+	voters := []view.Voter{{Name: "a", Votes: true}, {Name: "b", Votes: true}, {Name: "c", Votes: true}}
+	return &view.Status{Name: "a", Algorithm: "relay", Health: view.Health{Ready: true, Majority: true, Voters: voters}}
+}
+
+func TestFindings(t *testing.T) {
+	crashes := func(n int) []view.Lock {
+		sharers := make([]view.Holder, n)
+		return []view.Lock{{Name: "mailer" + problems.LeadFailures, Holder: &sharers[0], Sharers: sharers}}
+	}
+	idle := view.Job{Name: "shop/x", Crontab: view.Crontab{Name: "shop", Idle: true}}
+	flaky := view.Job{Name: "sync", State: view.JobOK, LastMissed: noon, Failure: &view.Failure{Run: view.Run{At: noon}}}
+	silent, mute := []view.Silent{{Peer: "c"}}, []view.Problem{{Kind: view.ProblemVoterMute, Text: "voter c is mute"}}
+
+	for name, c := range map[string]struct {
+		locks view.View
+		jobs  []view.Job
+		mute  []view.Problem
+		want  string // the tone and the beginning of the only finding
+	}{
+		"all is well":            {},
+		"a takeover":             {locks: view.View{Locks: crashes(1)}},
+		"a crash loop":           {locks: view.View{Locks: crashes(2)}, want: "bad the leaders of mailer keep failing"},
+		"a job that is ok again": {jobs: []view.Job{flaky}, want: "warn sync has lost runs"},
+		"no runner":              {jobs: []view.Job{idle, idle}, want: "warn the crontab shop has no runner"},
+		"a silent voter":         {locks: view.View{Silent: silent}, want: "plain waiting for an answer from c"},
+		"a mute voter":           {locks: view.View{Silent: silent}, mute: mute, want: "warn voter c is mute"},
+		"it answers again":       {mute: mute},
+		"too many locks":         {locks: view.View{More: 1}, want: "plain too many locks"},
+	} {
+		found := find(*healthy(), &c.locks, &JobList{Jobs: view.Jobs{At: noon, Jobs: c.jobs}}, c.mute)
+		isRight := found != nil && len(found) == 0
+		if c.want != "" {
+			isRight = len(found) == 1 && strings.HasPrefix(found[0].Tone+" "+found[0].Text, c.want)
+		}
+		if !isRight {
+			t.Errorf("%s: got %v, want %q", name, found, c.want)
+		}
+	}
+}
+
+func TestAllIsWellOnlyOnceAllIsKnown(t *testing.T) {
+	var s state
+	s.setStatus(healthy())
+	if n, isNew := s.news(noon); isNew {
+		t.Errorf("without a view, the news is %+v", n)
+	}
+
+	s.setLocks(&view.View{}, noon)
+	if n, _ := s.news(noon); n.Peer == nil || n.View == nil || n.Findings != nil {
+		t.Errorf("without the jobs, the news is %+v", n)
+	}
+
+	s.setJobs(&JobList{})
+	if n, _ := s.news(noon); n.Findings == nil || len(n.Findings) > 0 {
+		t.Errorf("the findings are %#v", n.Findings)
+	}
+}
+
+// The view of a restarted peer can come before the status that says that it has just started.
+func TestLossOfTheMajorityWaitsForTheStatus(t *testing.T) {
+	var s state
+	s.setStatus(healthy())
+	s.setLocks(&view.View{}, noon)
+	s.news(noon)
+
+	s.setLocks(&view.View{Blocked: "no majority"}, noon)
+	if n, isNew := s.news(noon); isNew {
+		t.Errorf("the news is %+v", n)
+	}
+	s.tick()
+	if n, _ := s.news(noon); n.View == nil || n.View.Blocked == "" {
+		t.Errorf("a second later, the news is %+v", n)
+	}
+}
+
+func TestPeerHasFiveSecondsToConnect(t *testing.T) {
+	s := healthy()
+	s.Since = noon
+	if isStarting(s, noon) {
+		t.Error("a peer that reaches all voters is starting")
+	}
+
+	s.Health.Voters[2].State = view.MemberDown
+	for age, want := range map[time.Duration]bool{0: true, 4 * time.Second: true, 5 * time.Second: false, -time.Hour: false} {
+		if got := isStarting(s, noon.Add(age)); got != want {
+			t.Errorf("after %s, isStarting is %t", age, got)
+		}
+	}
+}
+
+func TestLocksForThePage(t *testing.T) {
+	leader := func(token uint64, note string) *view.Holder {
+		return &view.Holder{Leads: true, Token: token, Note: note}
+	}
+	v := view.View{More: 1, Locks: []view.Lock{
+		{Name: "api", Holder: leader(1, "")},
+		{Name: "changed", Holder: leader(3, "")},
+		{Name: "cut", Waiters: []view.Waiter{{Leads: true}}},
+		{Name: "plain", Holder: &view.Holder{Note: "private"}, Note: "private"},
+		{Name: "shop/alerts-0123abcd", Holder: &view.Holder{}},
+		{Name: "shop/alerts-mail", Holder: &view.Holder{}},
+		{Name: "shop/crontab", Holder: leader(5, "")},
+	}}
+	leaders := map[string]view.Holder{"api": *leader(1, "web1:80"), "changed": *leader(2, "old"), "cut": *leader(4, "web2:80"), "shop/crontab": *leader(5, "{}")}
+
+	shown := locksOf(v, leaders)
+	var notes []string
+	for _, l := range shown.Locks {
+		notes = append(notes, l.Holder.Note+l.Note)
+	}
+	if got := strings.Join(notes, ","); got != "web1:80,,web2:80,,,," {
+		t.Errorf("the notes are %s", got)
+	}
+	if got := fmt.Sprint(shown.Own); got != "map[shop/alerts-0123abcd:{alerts } shop/crontab:{runners shop}]" {
+		t.Errorf("Conch's own locks are %s", got)
+	}
+	if v.Locks[0].Holder.Note != "" || v.Locks[3].Holder.Note == "" {
+		t.Error("the source's view was changed")
+	}
+}

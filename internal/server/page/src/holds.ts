@@ -1,0 +1,48 @@
+import type { Gap, Hold, Outcome } from "./cluster.js";
+import { h } from "./dom.js";
+import type { Live } from "./live.js";
+import { badge } from "./rows.js";
+import { capital, count, datesIn, list, runTime } from "./words.js";
+
+const tones: Record<Outcome, string> = { held: "busy", released: "good", lost: "bad", forced: "warn", unknown: "plain" };
+const date = datesIn();
+
+// recentHolds lists the latest holds of the chosen lock, and says what the history may lack.
+export function recentHolds({ holds: { value, error }, outage, lock }: Live): Node[] {
+  const title = h("h3", {}, "Recent holds");
+  const note = (text: string): Node => h("p", { class: "note" }, text);
+  if (!value) {
+    const reason = error || (outage ? "no peer answers" : "");
+    return [title, note(reason ? `They cannot be shown: ${reason}.` : "Loading")];
+  }
+
+  const holds = value.holds ?? [];
+  const remarks = [
+    error && !outage ? `These are the last known holds: ${error}.` : "",
+    holds.length === 0 ? "No hold is recorded in the last 24 hours." : "",
+    value.earlier > 0 ? `conch history lists ${count(value.earlier, "earlier hold")} of ${lock} in the last 24 hours.` : "",
+    ...(value.gaps ?? []).map(gapSentence),
+    ...(value.notes ?? []),
+  ];
+  return [title, h("ul", { class: "holds" }, ...holds.map(holdLine).reverse()), ...remarks.filter(Boolean).map(note)];
+}
+
+function holdLine(hold: Hold): Node {
+  const machine = hold.host ? [" on ", h("b", {}, hold.host)] : [];
+  const facts = [
+    hold.end && `for ${runTime(Math.max(0, Date.parse(hold.end) - Date.parse(hold.start)) * 1e6)}`,
+    hold.kind !== "lock" && (hold.kind.includes("/") ? `share ${hold.kind}` : hold.kind),
+    `token ${hold.token}`,
+    `through ${hold.peers.join(", then ")}`,
+  ].filter(Boolean);
+  return h("li", {},
+    h("time", { datetime: hold.start }, date(hold.start)),
+    h("span", {}, hold.label ?? "a client", ...machine, " ", h("small", {}, facts.join(", "))),
+    h("span", {}, badge(tones[hold.outcome] ?? "plain", hold.outcome), hold.reason ?? ""),
+  );
+}
+
+function gapSentence({ peers, from, to, reason }: Gap): string {
+  const when = from && to ? ` from ${date(from)} to ${date(to)}` : from ? ` since ${date(from)}` : to ? ` before ${date(to)}` : "";
+  return `Holds through ${list(peers)}${when} may be missing. ${capital(reason)}.`;
+}
