@@ -22,12 +22,14 @@ func UI() *cobra.Command {
 		Use:               "ui [LOCK]",
 		ValidArgsFunction: settings.CompleteLocks,
 		Short:             "Open a page that shows the running cluster",
-		Long: "Serve a page on the loopback interface, and open it in the browser. It shows the health of\n" +
-			"the cluster, its jobs, leaders, locks and peers, and the runs or the queue of LOCK. It changes\n" +
-			"nothing. From another machine, reach it with ssh -L, at any local port.\n\n" +
+		Long: "Serve a page on the loopback interface, and open it in the browser. It shows the problems of\n" +
+			"conch alerts, the cluster's jobs, leaders, locks and peers, and the runs of LOCK or its queue\n" +
+			"and recent holds. It changes nothing. From another machine, reach it with ssh -L, at any\n" +
+			"local port.\n\n" +
 			"The command asks the peer on this machine, which asks the others about locks. With --also,\n" +
-			"the page also shows which peers these other peers cannot reach. The exit code is 69 if the\n" +
-			"peer on this machine does not answer at the start.",
+			"the page changes to another peer while that one does not answer. It also shows which peers\n" +
+			"these other peers cannot reach. The exit code is 69 if the peer on this machine does not\n" +
+			"answer at the start.",
 		Args: exit.ArgsUpTo(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			local.WarnTLS(cmd, also...)
