@@ -47,7 +47,7 @@ func fakes(names ...algo.PeerName) map[algo.PeerName]*fake {
 	return all
 }
 
-func (f *fake) say(states ...node.LockState) {
+func (f *fake) say(states ...lockview.LockState) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.reports)

@@ -12,7 +12,7 @@ import (
 
 func TestStaleCopies(t *testing.T) {
 	now := time.Now()
-	voter := func(locks ...node.LockState) report {
+	voter := func(locks ...lockview.LockState) report {
 		return report{at: now, Report: Report{Locks: locks, Reserved: lockview.Reserved{Majority: 2}}}
 	}
 	stores := func(nonce uint64, left time.Duration) report {
