@@ -75,7 +75,7 @@ function reservationLine({ label = "", since, until, token, ended }, live) {
 }
 function holderLine(holder, live) {
     const facts = [`for ${duration(live.age(holder.since))}`, share(holder), `token ${holder.token}`].filter(Boolean);
-    const trouble = holder.silent ? "its peer does not answer" : holder.ended ? "told to leave" : "";
+    const trouble = holder.silent ? "no peer confirms it now" : holder.ended ? "told to leave" : "";
     return h("li", {}, ...who(holder), ...(trouble ? [badge("warn", trouble)] : []), h("small", {}, facts.join(", ")), ...noteLine(holder));
 }
 export function noteLine(holder) {
