@@ -46,7 +46,7 @@ func TestManagedWithTLS(t *testing.T) {
 	become := func(members ...algo.Member) {
 		t.Helper()
 		now := at.Membership().Configuration
-		_, err := at.Propose(ctx, membership.Change{Base: now.Version, Members: members, TTL: now.TTL})
+		_, err := at.Agreement.Propose(ctx, membership.Change{Base: now.Version, Members: members, TTL: now.TTL})
 		must(err)
 	}
 	await := func(peer *conch.Peer, what func() bool) {
