@@ -118,6 +118,8 @@ func (o *lockOptions) awaitPeer(ctx context.Context, cfg client.Config, failure 
 	}
 
 	switch why := context.Cause(waiting); {
+	case why == nil: // A peer has refused the client, or the address is unusable.
+		return nil, errors.Unwrap(err)
 	case errors.Is(why, errAddrChanged):
 		// A client keeps its address, so the new one needs another client.
 		now, err := o.local.Config(o.local.Addr)

@@ -113,6 +113,20 @@ func TestWaitFollowsTheDefaultAddress(t *testing.T) {
 	}
 }
 
+func TestWaitReportsAnUnusableDefaultAddress(t *testing.T) {
+	t.Setenv(local.AddrEnv, "unix:"+filepath.Join(t.TempDir(), "s"))
+	o, cmd := lockOptions{service: true}, new(cobra.Command)
+	cmd.SetContext(t.Context())
+	cmd.SetErr(afterWrite(func() { t.Setenv(local.AddrEnv, "nonsense") }))
+	o.addHolder(cmd)
+
+	o.began = time.Now()
+	_, err := o.dial(t.Context(), cmd, 0)
+	if err == nil || !strings.Contains(err.Error(), "nonsense") {
+		t.Errorf("the error does not name the new address: %v", err)
+	}
+}
+
 // The wait outlasts both the command's and the client's limit for an answer.
 func TestLongWaitForASilentPeer(t *testing.T) {
 	longtest.Skip(t)
