@@ -63,3 +63,22 @@ func TestLongWaitForAPeerIsLogged(t *testing.T) {
 		})
 	}
 }
+
+// With a longer pause, conch lock --wait 2s would miss a peer that starts after 1.3 s.
+func TestCommandLooksForItsPeerTwiceASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		latest, longest := start, time.Duration(0)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+
+		_, err := client.Dial(ctx, env.On(client.Config{Addr: "unix:a"}, env.Client{
+			Clock:   func() algo.Instant { return algo.Instant(time.Since(start)) },
+			Dial:    func(context.Context, string, string) (net.Conn, error) { return nil, os.ErrNotExist },
+			Waiting: func(error, bool) { latest, longest = time.Now(), max(longest, time.Since(latest)) },
+		}))
+		if err == nil || longest != 500*time.Millisecond {
+			t.Errorf("Dial returns %v, and its longest pause is %s", err, longest)
+		}
+	})
+}

@@ -24,6 +24,8 @@ const (
 	// A pause after a failure doubles from minPause to at most maxPause.
 	minPause = 20 * time.Millisecond
 	maxPause = time.Second
+	// hurriedPause replaces maxPause after Hurry.
+	hurriedPause = 500 * time.Millisecond
 )
 
 // Machine is the failover state of one client. It is not safe for concurrent use.
@@ -44,6 +46,9 @@ type Machine struct {
 func New() *Machine {
 	return &Machine{term: defaultTerm, wake: Never, search: search{resolved: -Never}}
 }
+
+// Hurry makes the machine try each address more often, until it has its first session.
+func (m *Machine) Hurry() { m.hurried = true }
 
 // Step takes an event, and returns the actions to carry out in order and the time at which the
 // machine needs a Tick. A Tick that comes early or twice does no harm. Time must not go back.

@@ -21,6 +21,7 @@ type search struct {
 	next      int        // It is the index of the address whose turn is next.
 	last      string     // It is the address of the latest current session.
 	attempts  []attempt  // The oldest comes first.
+	hurried   bool       // See Machine.Hurry.
 }
 
 type address struct {
@@ -289,6 +290,9 @@ func (m *Machine) turn() Time {
 func (m *Machine) rest(a *address) Time {
 	until, grace := m.stake()
 	limit := maxPause
+	if m.hurried && m.last == "" {
+		limit = hurriedPause
+	}
 	if until != Never {
 		limit = min(limit, max(m.term/50, m.stagger()))
 	}
