@@ -29,8 +29,9 @@
 //   - A sharer is out when nobody has to wait for it any more. Either its hold is known to have
 //     ended, or its lease has run out and a majority of the voters refuses it more time.
 //   - A peer vouches for a sharer when it says that this hold of its own has ended.
-//   - The doubt of a lock is the highest number of a sharer that this peer has let go. The peer keeps
-//     no list for each lock, so it vouches for no sharer up to that number. Only FAREWELL has a list.
+//   - The doubt of a lock is a number. No sharer of that lock that this peer has let go has a higher
+//     one. The peer keeps no list for each lock, so it vouches for no sharer up to the doubt. Only
+//     FAREWELL has a list.
 //   - A ticket is void when its hold was unlocked or ended by force. A voter's record of a ticket is
 //     its stub.
 //   - A vote is sealed until its term is first renewed. Meanwhile the voter gives no time to sharers
