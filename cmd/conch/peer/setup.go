@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/lab/history"
@@ -18,12 +19,12 @@ var reportedFlags = []string{
 
 // recordSetup writes beside a peer's trace how the peer was started, for conch report. A member of a
 // cluster from conch init has no such flags.
-func recordSetup(s settings.Peer, name string, logger *slog.Logger) {
+func recordSetup(s settings.Peer, peer *conch.Peer, logger *slog.Logger) {
 	if s.Peer.TraceDir == "" || s.Member {
 		return
 	}
 
-	var setup history.Setup
+	setup := history.Setup{Incarnation: algo.Incarnation(peer.Status().Incarnation)}
 	for _, flag := range reportedFlags {
 		values := s.Given[flag]
 		if flag == "voters" && len(values) > 0 {
@@ -37,7 +38,7 @@ func recordSetup(s settings.Peer, name string, logger *slog.Logger) {
 		setup.PeersFile, _ = history.ReadText(path) // If it is a pipe, the report does without its text.
 	}
 
-	if err := setup.Write(s.Peer.TraceDir, algo.PeerName(name)); err != nil {
+	if err := setup.Write(s.Peer.TraceDir, algo.PeerName(peer.Name())); err != nil {
 		logger.Warn("a report of this run will lack the peer's flags", "error", err)
 	}
 }

@@ -11,10 +11,12 @@ import (
 	"github.com/conchlock/conch/internal/text/plain"
 )
 
-// Setup is how a peer was last started. It is kept beside the peer's trace, for reports.
+// Setup is how a peer was started. It is kept beside the peer's trace, for reports. Not every start
+// records one, so the trace may go on with a later incarnation.
 type Setup struct {
-	Flags     []string `json:"flags"`                // as on a command line, such as "--name a"
-	PeersFile string   `json:"peers_file,omitempty"` // the text of that file
+	Incarnation algo.Incarnation `json:"incarnation"`          // of that start
+	Flags       []string         `json:"flags"`                // as on a command line, such as "--name a"
+	PeersFile   string           `json:"peers_file,omitempty"` // the text of that file
 }
 
 // textMax is the size in bytes up to which a setup or a peers file is read.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
 	"github.com/conchlock/conch/internal/trace"
@@ -72,7 +73,7 @@ func TestOldestGoesFirstOnlyIfCompared(t *testing.T) {
 func TestReportSaysWhereItComesFrom(t *testing.T) {
 	t.Parallel()
 	dir := copyOf(t, "three")
-	setup := history.Setup{Flags: []string{"--name a", "--peers-file list"}, PeersFile: "a lab1:7400\r\nb lab2:7400\r\n"}
+	setup := history.Setup{Incarnation: 1, Flags: []string{"--name a", "--peers-file list"}, PeersFile: "a lab1:7400\r\nb lab2:7400\r\n"}
 	if err := setup.Write(dir, "a"); err != nil {
 		t.Fatal(err)
 	}
@@ -98,5 +99,23 @@ func TestReportSaysWhereItComesFrom(t *testing.T) {
 	put(t, dir, "a.setup.json", []byte("{"))
 	if _, err := Compose([]string{dir}, handInOptions()); err == nil || !strings.Contains(err.Error(), "a.setup.json") {
 		t.Errorf("with a damaged setup: %v", err)
+	}
+}
+
+// A start that records no flags, as that of a Go program, leaves the file of the start before.
+func TestFlagsOfAnotherStart(t *testing.T) {
+	t.Parallel()
+	dir := copyOf(t, "five") // Peer d was started twice.
+	for incarnation, shown := range map[algo.Incarnation]bool{1: false, 2: true, 3: false} {
+		setup := history.Setup{Incarnation: incarnation, Flags: []string{"--peer f=lab1:7400"}}
+		if err := setup.Write(dir, "d"); err != nil {
+			t.Fatal(err)
+		}
+
+		d := compose(t, handInOptions(), dir)
+		said := text(d.Blocks) + codeIn(d.Blocks)
+		if strings.Contains(said, "lab1:7400") != shown || strings.Contains(said, "Run 1: flags.") != shown {
+			t.Errorf("incarnation %d: the report should show the flags: %t", incarnation, shown)
+		}
 	}
 }

@@ -35,6 +35,8 @@ type life struct {
 	last    time.Time // its last event
 	stopped bool      // by itself
 	down    int       // since it was killed, which of the downs this is, from 1
+
+	incarnation algo.Incarnation // of its last event
 }
 
 // extent is which lines of a file hold events.
@@ -245,7 +247,7 @@ func (s *scan) live(e *history.Merged) {
 		s.downs = append(s.downs, span{e.Peer, p.last, e.At, drawing.Broken})
 	}
 	p.stopped = e.Kind == trace.Stop
-	p.last = e.At
+	p.last, p.incarnation = e.At, e.Incarnation
 	if e.At.After(s.end) {
 		s.end = e.At
 	}

@@ -19,16 +19,19 @@ type setup struct {
 	hasList    bool     // a peer was given the others with --peer
 }
 
-// readSetup reads the setups of a run's peers. If they have recorded none, it looks for the peers
-// file that conch demo writes.
+// readSetup reads the setups of the last starts of a run's peers. If they have recorded none, it looks
+// for the peers file that conch demo writes.
 func (r *run) readSetup() error {
-	for _, peer := range r.peers {
+	for who, peer := range r.peers {
 		s, err := history.ReadSetup(r.dir, peer)
 		if errors.Is(err, os.ErrNotExist) {
 			continue
 		}
 		if err != nil {
 			return errors.Join(err, errors.New("remove that file to get a report without the peer's flags"))
+		}
+		if life := r.lives[who]; life == nil || life.incarnation != s.Incarnation {
+			continue
 		}
 
 		r.setup.commands = append(r.setup.commands, command(s.Flags)...)
