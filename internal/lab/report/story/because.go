@@ -144,13 +144,20 @@ func (t *tale) ranking(enter *node) string {
 		return "with a request that is not in the record"
 	}
 	mine, its := t.request.Stamp(), asked.Stamp()
-	if its.Compare(mine) < 0 {
-		return fmt.Sprintf("with an older request (%s before %s)", its, mine)
+	isFirst := its.Compare(mine) < 0
+	request, order := "a newer request", "after"
+	if isFirst {
+		request, order = "an older request", "before"
 	}
-	if enter.after(t.request) {
-		return fmt.Sprintf("with a newer request (%s after %s)", its, mine)
+	if its.Time == mine.Time {
+		request, order = "a request of the same Lamport time", "sorts "+order
 	}
-	return fmt.Sprintf("with a newer request (%s after %s), unaware of this one", its, mine)
+
+	text := fmt.Sprintf("with %s (%s %s %s)", request, its, order, mine)
+	if !isFirst && !enter.after(t.request) {
+		text += ", unaware of this one"
+	}
+	return text
 }
 
 // manyBetween counts the rest of those that entered in between.
