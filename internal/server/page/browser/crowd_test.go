@@ -129,8 +129,8 @@ func TestFocusAndPositionStay(t *testing.T) {
 	o.says("#states", "1 hung")
 	o.wait(hasFocus)
 	o.click(`[data-filter="is:ok"]`)
-	o.shell("conch jobs pause " + job + " && conch jobs resume newsletter")
-	o.wait(`!document.querySelector("#states").innerText.includes("hung") && document.activeElement.dataset.filter == "is:ok"`)
+	o.shell("conch jobs resume newsletter")
+	o.wait(`!document.querySelector("#states").innerText.includes("paused") && document.activeElement.dataset.filter == "is:ok"`)
 }
 
 func TestFilterAndSections(t *testing.T) {

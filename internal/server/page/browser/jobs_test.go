@@ -192,7 +192,7 @@ func TestLimitedCredential(t *testing.T) {
 	o.shell("conch invite --client viewer --rights see --locks 'db-*,cleanup' >credential")
 	o.tab = open(t, serve(t, "ui", "--credential-file", filepath.Join(o.dir, "credential")), chromedp.EmulateViewport(1280, 720))
 	o.lists("jobs", "cleanup", "db-backup")
-	o.wait(`!/nightly|failed/.test(document.body.innerText + document.title)`)
+	o.wait(`!/nightly|failed(?! or missed)/.test(document.body.innerText + document.title)`)
 	o.click("[data-job=cleanup]")
 	o.says("#runs", "exit code 3")
 	o.follow("job/nightly-report")

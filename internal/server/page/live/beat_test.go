@@ -45,3 +45,22 @@ func TestSilentSourceIsGone(t *testing.T) {
 		}
 	})
 }
+
+// hanging is a client whose peer has stopped answering before the stream begins.
+type hanging struct{ quiet }
+
+func (*hanging) Watch(ctx context.Context, _ string, _ func(view.View) error) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestSourceWithoutAFirstAnswerIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if got := streamOf(t, new(hanging), 5*time.Second); !strings.Contains(got, `"gone":"it has not answered yet"`) {
+			t.Errorf("the stream has:\n%s", got)
+		}
+		if got := streamOf(t, new(quiet), 5*time.Second); strings.Contains(got, `"gone"`) {
+			t.Errorf("the stream of a source that answers has:\n%s", got)
+		}
+	})
+}

@@ -16,6 +16,7 @@ import (
 
 const (
 	pollRest  = 2 * time.Second // the least time before a question is repeated
+	firstTime = 4 * time.Second // for a source's first answers, before the page hears that it is gone
 	startTime = 5 * time.Second // for a peer that has just started to connect to the voters
 )
 
@@ -63,17 +64,21 @@ func (f *follower) follow(parent context.Context, tell func(News)) {
 	})
 
 	var s state
+	late := time.After(firstTime)
 	for tick := time.Tick(time.Second); ctx.Err() == nil; {
 		select {
 		case apply := <-f.changes:
 			apply(&s)
 		case <-tick:
 			s.tick()
+		case <-late: // A tab may still have the answers of an earlier stream.
+			tell(News{Gone: "it has not answered yet"})
 		case <-ctx.Done():
 			continue
 		}
 		if n, isNew := s.news(time.Now()); isNew {
 			tell(n)
+			late = nil
 			askFurther()
 		}
 	}
