@@ -20,9 +20,17 @@ import (
 // held a lock. The error wraps errors.ErrUnsupported if the peer runs a release without a history.
 func (c *Client) Holds(ctx context.Context, q view.HoldsQuery) (view.Holds, error) {
 	r := &conchv1.HoldsRequest{Lock: q.Lock, Since: viewcodec.EncodeTime(q.Since), Until: viewcodec.EncodeTime(q.Until)}
-	answer, err := ask(ctx, c, conchv1connect.NewHoldHistoryClient, conchv1connect.HoldHistoryClient.Holds, r)
-	if connect.CodeOf(err) == connect.CodeUnimplemented {
-		return view.Holds{}, fault.Errorf(errors.ErrUnsupported, "the peer runs a release before 0.15, which keeps no history: upgrade it, or ask another peer")
+
+	// The error of ask would say that whatever lacks a call is no peer.
+	lacksCall := false
+	call := func(s conchv1connect.HoldHistoryClient, ctx context.Context, r *conchv1.HoldsRequest) (*conchv1.HoldsResponse, error) {
+		answer, err := s.Holds(ctx, r)
+		lacksCall = connect.CodeOf(err) == connect.CodeUnimplemented
+		return answer, err
+	}
+	answer, err := ask(ctx, c, conchv1connect.NewHoldHistoryClient, call, r)
+	if lacksCall {
+		return view.Holds{}, fault.Errorf(errors.ErrUnsupported, "no history is served there, as by a release before 0.15: upgrade that peer, or ask another")
 	}
 	if err != nil {
 		return view.Holds{}, err

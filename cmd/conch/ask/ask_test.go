@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 func program() *cobra.Command {
 	root := &cobra.Command{Use: "conch"}
 	root.AddCommand(setup.Init(peer.Run), peer.Command(), peer.ConfigCommand(), lock.Lock(), lock.Acquire(), lock.Release(), lock.Hold(), lock.Lead(), Leader(), Status(), Locks(), Why(), Peers(), Ask(), Unlock(), UI())
-	root.AddCommand(Jobs(), Note(), Backup(), Restore(), Prune(), Voters(), Invite(), Remove(), Leave())
+	root.AddCommand(Jobs(), Note(), Backup(), Restore(), Prune(), Voters(), Invite(), Remove(), Leave(), History())
 	return root
 }
 

@@ -197,20 +197,21 @@ func (r *reader) finish() Answer {
 
 // findGaps reads from the marks when the peer has not recorded all holds, and which peers are gone.
 func (r *reader) findGaps() {
-	var previous Entry // the latest mark that shows whether the peer ran
-	var peers []string // that the latest start has listed, and that were not removed since
+	var previous Entry                 // the latest mark that shows whether the peer ran
+	var peers []string                 // that the latest start has listed, and that were not removed since
+	gone := make(map[string]time.Time) // A peer can leave many times, and its last time covers the others.
 	for _, e := range r.marks {
 		switch e.Event {
 		case dropped:
 			r.gap(r.self, e.Since, e.At, "its disk was full or too slow")
 		case removed:
-			r.gap(e.Peer, time.Time{}, e.At, whyRemoved)
+			gone[e.Peer] = e.At
 			peers = slices.DeleteFunc(peers, func(p string) bool { return p == e.Peer })
 		case started:
 			r.compareRuns(&previous, &e)
 			for _, p := range peers {
 				if !slices.Contains(e.Peers, p) {
-					r.gap(p, time.Time{}, e.At, whyRemoved)
+					gone[p] = e.At
 				}
 			}
 			previous, peers = e, slices.Clone(e.Peers)
@@ -222,9 +223,11 @@ func (r *reader) findGaps() {
 			}
 		}
 	}
-}
 
-const whyRemoved = "it has left the cluster, and has taken its history along"
+	for peer, at := range gone {
+		r.gap(peer, time.Time{}, at, "it has left the cluster, and has taken its history along")
+	}
+}
 
 // compareRuns finds the gap between a start and the mark before it.
 func (r *reader) compareRuns(previous, start *Entry) {

@@ -24,7 +24,10 @@ type health struct {
 const healthService = "grpc.health.v1.Health"
 
 // checked are the services that can be asked for; the empty name is all of them.
-var checked = []string{"", conchv1connect.LocksName, conchv1connect.MembersName, conchv1connect.PeersName, conchv1connect.RecordsName, conchv1connect.ViewsName, conchv1connect.VotersName}
+var checked = []string{
+	"", conchv1connect.HoldHistoryName, conchv1connect.LocksName, conchv1connect.MembersName, conchv1connect.PeersName,
+	conchv1connect.RecordsName, conchv1connect.ViewsName, conchv1connect.VotersName,
+}
 
 // register registers the calls.
 func (h *health) register(calls *connect.Server) {

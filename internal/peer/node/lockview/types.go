@@ -86,9 +86,9 @@ type About struct {
 	Label string
 	Host  string // its machine; empty if that is unknown
 	Trace string // the span in which it waits or holds, as in a traceparent header
-	Leads bool   // it is a leader, or a candidate for the lead
 	ID    uint64 // tells the callers of this peer apart; 0 if nobody needs to
 
+	Leads      bool   // it is a leader, or a candidate for the lead
 	Supervised bool   // its work is stopped when the hold ends
 	Release    string // only of a crontab's runner; see release.Reported
 }
