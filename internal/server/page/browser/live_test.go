@@ -116,8 +116,9 @@ func TestLeaseWithoutAHolder(t *testing.T) {
 	if err := exec.Command("kill", "-STOP", strconv.Itoa(holder.Process.Pid)).Run(); err != nil {
 		t.Fatal(err)
 	}
-	p.says("#why", "Possibly held by <b id=markup>billing-1</b> through peer a, which has lost touch with that client (its lease ends in ")
-	p.says("#locks", "unknown")
+	p.says("#why", "; peer a has lost touch with that client (its lease ends in ")
+	p.says("#why", "Held by <b id=markup>billing-1</b>")
+	p.says("#locks", "no peer confirms it now")
 	p.wait(`!document.querySelector("#markup")`)
 	p.picture("lapsing.png")
 	p.says("#why", "Not held.")

@@ -90,6 +90,9 @@ func (f *follower) follow(parent context.Context, tell func(News)) {
 
 func (f *follower) watchPeers(ctx context.Context) error {
 	return f.source.WatchPeers(ctx, func(status view.Status) error {
+		if status.Silent != "" {
+			return errors.New(status.Silent)
+		}
 		if isStarting(&status, time.Now()) {
 			return errStarting
 		}
