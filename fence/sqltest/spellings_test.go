@@ -153,3 +153,24 @@ func TestBesidePreviousRelease(t *testing.T) {
 		}
 	})
 }
+
+// The manual's statement knows only the spelling that it is given, so Check must raise that row.
+func TestManualStatementSeesTypedNames(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *sql.DB) {
+		for _, typed := range []string{"zu\u0308rich", "nightly ", "a\u00a0b"} {
+			execute(t, db, manualSQL, typed, 41)
+
+			err := fence.With(sharer{typed, 43, 42}).InTx(t.Context(), db, nil, func(*sql.Tx) error { return nil })
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			if execute(t, db, manualSQL, typed, 41) {
+				t.Errorf("%+q: token 41 is accepted after a later hold has written", typed)
+			}
+			if !execute(t, db, manualSQL, typed, 42) {
+				t.Errorf("%+q: token 42 is refused, although its hold shares the lock", typed)
+			}
+		}
+	})
+}
