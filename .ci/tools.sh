@@ -110,24 +110,25 @@ need_gunicorn() {
 # not hang under gevent, so the test could not show that the recipe avoids this.
 need_servers() {
 	local dir=$tools/python-servers-3.12
-	local packages=(apscheduler=3.11 django=6.0 fastapi=0.135 gevent=25.9 gunicorn=25.3 uvicorn=0.48)
+	local packages=(apscheduler=3.11 celery=5.6 django=6.0 fastapi=0.135 gevent=25.9 gunicorn=25.3 uvicorn=0.48)
 	need busybox busybox-static
 	need dash
 	need pgrep procps
 	need unshare util-linux
 
 	python=$dir/bin/python
-	"$python" -c 'import apscheduler, django, fastapi, gevent, gunicorn, pytest, uvicorn' 2>/dev/null && return
+	"$python" -c 'import apscheduler, celery, django, fastapi, gevent, gunicorn, pytest, redis, uvicorn' 2>/dev/null && return
 	echo "installing the servers in $dir"
 	rm -rf "$dir"
 	if has micromamba; then
-		alone micromamba create -qy -p "$dir" -c conda-forge python=3.12 pytest "${packages[@]}"
+		alone micromamba create -qy -p "$dir" -c conda-forge python=3.12 pytest redis-py redis-server "${packages[@]}"
 		return
 	fi
 	has python3.12 || { echo "cannot install the servers; put python3.12 or micromamba into PATH"; return 1; }
 	python3.12 -c 'import ensurepip' 2>/dev/null || apt_install python3.12-venv
+	need redis-server
 	python3.12 -m venv "$dir"
-	printf '%s.*\n' "${packages[@]/=/==}" | xargs "$dir/bin/pip" install -q pytest
+	printf '%s.*\n' "${packages[@]/=/==}" | xargs "$dir/bin/pip" install -q pytest 'celery[redis]'
 }
 
 # need_test_tools provides the programs without which tests of the main module skip themselves.

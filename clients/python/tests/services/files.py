@@ -13,21 +13,21 @@ _MARKED = re.compile(r"^<!-- recipe ([a-z ]+) -->\n```\w*\n(.*?)^```$", re.M | r
 
 def write(directory, replacements):
     """Write the files. The replacements have other texts for some recipes, by their names."""
-    pages = "".join(page.read_text("utf-8") for page in (ROOT / "docs").glob("*.md"))
+    pages = "".join(page.read_text("utf-8") for page in (ROOT / "docs").rglob("*.md"))
     recipes = dict(_MARKED.findall(pages))
     assert replacements.keys() <= recipes.keys()
     recipe = {**recipes, **replacements}.__getitem__
 
     shutil.copytree(Path(__file__).with_name("app"), directory)
     leader = _with_short_period(recipe("fastapi leader"))
-    imports = "from fastapi import HTTPException\nfrom shop.billing import charge\n"
     view = "import conch\nfrom shop.billing import charge\nfrom shop.leader import peers\n"
     for name, text in {
         "shop/leader.py": _with_short_period(recipe("python scheduler")),
         "gunicorn.conf.py": recipe("python gunicorn"),
         "shop/views.py": view + recipe("python request"),
         "main.py": leader + recipe("fastapi request"),
-        "main_async.py": leader + imports + recipe("fastapi async request"),
+        "main_async.py": leader + recipe("fastapi async request"),
+        "shop/tasks.py": recipe("celery task"),
         "entrypoint.sh": recipe("entrypoint migration"),
     }.items():
         (directory / name).write_text(text)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 import pytest
 from conftest import SLOW, running
 from kinds import Local
-from services import entrypoint, files, leader, request, withdrawn
+from services import entrypoint, files, leader, request, task, withdrawn
 from services.stage import Fault, Stage
 
 pytestmark = pytest.mark.skipif(not SLOW, reason="it needs CONCH_TESTS=all, and the servers")
@@ -99,6 +99,11 @@ REQUESTS = {
     "gevent": under_gunicorn("-k gevent"),
 }
 ENTRYPOINTS = {shell.split()[0]: migrating(shell) for shell in ("dash", "bash", "busybox sh")}
+CELERY = Service(
+    "customer/7",
+    "dash worker.sh",
+    [task.a_busy_customer, task.a_time_limit, task.term_during_a_task],
+)
 
 # A withdrawn recipe, its server, the event that it does not survive, and its fault.
 WITHDRAWN = {
@@ -185,6 +190,10 @@ def test_request(play, server):
 @pytest.mark.parametrize("shell", ENTRYPOINTS)
 def test_entrypoint(play, shell):
     play(ENTRYPOINTS[shell], ENTRYPOINTS[shell].events)
+
+
+def test_celery_task(play):
+    play(CELERY, CELERY.events)
 
 
 @pytest.mark.parametrize("case", WITHDRAWN)
