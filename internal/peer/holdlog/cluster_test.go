@@ -268,7 +268,7 @@ func TestWipedPeerAdmitsItsGap(t *testing.T) {
 
 func TestEndsOfReservations(t *testing.T) {
 	play(t, func(s scene) {
-		lease := conch.WithLease(5 * time.Minute)
+		lease := conch.WithLease(time.Minute)
 		failed := s.lock(s.Client("a"), "job", "failed", lease)
 		cmdjob.Explain(failed, "the command exited with code 3", false)
 		s.must(failed.Unlock())
@@ -322,7 +322,7 @@ func TestQuerySelectsATime(t *testing.T) {
 		var during []time.Time
 		for _, label := range []string{"early", "late"} {
 			hold := s.lock(s.Peer("a"), "x", label)
-			time.Sleep(time.Hour)
+			time.Sleep(2 * time.Minute)
 			during = append(during, time.Now().Add(-time.Minute))
 			s.must(hold.Unlock())
 		}
