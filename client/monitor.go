@@ -38,6 +38,9 @@ type monitored struct {
 	doubt *doubt
 	leave context.CancelCauseFunc
 	heard atomic.Bool // The stream has brought an answer.
+	// firstDue is when a silent peer ends the stream, unless that has brought an answer. It is zero if the
+	// watch has an earlier answer to repeat.
+	firstDue time.Time
 }
 
 // setSilent says why the peer is silent, or with nil that it is not. That alone does not bring the answer
@@ -45,6 +48,11 @@ type monitored struct {
 func (s *monitored) setSilent(why error) {
 	if why != nil || s.heard.Load() {
 		s.doubt.set(why)
+	}
+
+	isLate := !s.heard.Load() && !s.firstDue.IsZero() && time.Now().After(s.firstDue)
+	if why != nil && isLate {
+		s.leave(why)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/client/internal/failover"
 	"github.com/conchlock/conch/internal/peer/board"
 	"github.com/conchlock/conch/internal/rpc/viewcodec"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
@@ -24,8 +25,9 @@ import (
 // holders are Silent, and View.IsStale reports true.
 //
 // It returns when ctx ends, when the client is closed (conch.ErrClosed), or when tell returns
-// an error, which Watch then returns. It returns ErrNoPeer if it cannot connect to any peer at the
-// start, or later for Config.TTL. The same goes for ErrTooMany if the peer has no room for the watch.
+// an error, which Watch then returns. It returns ErrNoPeer if no peer answers at the start, or if it
+// later cannot connect to any for Config.TTL. The same goes for ErrTooMany if the peer has no room for
+// the watch.
 func (c *Client) Watch(ctx context.Context, lock string, tell func(view.View) error) error {
 	var keeper board.Keeper
 	return watch[conchv1.WatchViewResponse]{
@@ -195,7 +197,7 @@ func (w watch[A]) receive(ctx context.Context, c *Client, answers chan<- news[A]
 		heard := false
 		l, err := c.peers.pick(ctx)
 		if err == nil {
-			heard, err = w.receiveAt(ctx, c, l, answers, d)
+			heard, err = w.receiveAt(ctx, c, l, answers, d, giveUp.IsZero())
 		}
 		if heard {
 			retry.Reset()
@@ -220,10 +222,14 @@ func (w watch[A]) receive(ctx context.Context, c *Client, answers chan<- news[A]
 }
 
 // receiveAt passes on the answers of one stream. It reports whether there was any, and why it has ended.
-func (w watch[A]) receiveAt(ctx context.Context, c *Client, l *link, answers chan<- news[A], d *doubt) (heard bool, err error) {
+// Starting says that the watch has had no answer yet.
+func (w watch[A]) receiveAt(ctx context.Context, c *Client, l *link, answers chan<- news[A], d *doubt, starting bool) (heard bool, err error) {
 	here, leave := context.WithCancelCause(ctx)
 	defer leave(nil)
 	m := &monitored{doubt: d, leave: leave}
+	if starting {
+		m.firstDue = time.Now().Add(failover.AttemptTime)
+	}
 	defer c.peers.watch(l, m)()
 
 	s, err := w.open(here, l)
@@ -247,8 +253,8 @@ func (w watch[A]) receiveAt(ctx context.Context, c *Client, l *link, answers cha
 		}
 	}
 
-	if errors.Is(context.Cause(here), errBetterPeer) {
-		return heard, errBetterPeer
+	if here.Err() != nil && ctx.Err() == nil { // The monitor has ended the stream.
+		return heard, context.Cause(here)
 	}
 	return heard, c.peers.lateRefusal(ctx, l, l.wire.Explain(ending(ctx, err)))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -60,7 +61,9 @@ func (w *told[T]) lastAfter(d time.Duration) T {
 }
 
 func peersWatch(c *client.Client) func(context.Context, string, func(conch.Status) error) error {
-	return func(ctx context.Context, _ string, tell func(conch.Status) error) error { return c.WatchPeers(ctx, tell) }
+	return func(ctx context.Context, _ string, tell func(conch.Status) error) error {
+		return c.WatchPeers(ctx, tell)
+	}
 }
 
 // link is what a test can do to the connections of a client of sockets.
@@ -377,6 +380,28 @@ func TestRenewalsDoNotFloodAWatch(t *testing.T) {
 		}
 		if n := len(views.after(0)) - before; n > 12 {
 			t.Errorf("%d views were told in four TTLs", n)
+		}
+	})
+}
+
+func TestWatchOfAPeerThatIsFrozenFromTheStartFails(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, cluster *conchtest.Cluster) {
+		// The kernel accepts connections and bytes for a stopped process.
+		dial := func(context.Context, string, string) (net.Conn, error) {
+			near, far := net.Pipe()
+			go func() { _, _ = io.Copy(io.Discard, far) }()
+			return near, nil
+		}
+		on := env.Client{Clock: client.EnvOf(cluster.Client("a")).Clock, Dial: dial}
+		c := must(client.New(env.On(client.Config{Addr: "unix:frozen"}, on)))
+		defer func() { _ = c.Close() }()
+
+		ctx, cancel := context.WithTimeout(t.Context(), 13*time.Second)
+		defer cancel()
+		began := time.Now()
+		err := c.Watch(ctx, "x", func(v view.View) error { return fmt.Errorf("it has told %+v", v) })
+		if !errors.Is(err, client.ErrNoPeer) || time.Since(began) < 10*time.Second {
+			t.Errorf("after %s, the watch ends with %v", time.Since(began), err)
 		}
 	})
 }
