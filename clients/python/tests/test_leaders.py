@@ -167,13 +167,30 @@ LED = _view(holder={"peer": "a", "token": "7"})
 def test_a_new_stream_keeps_a_leader_that_may_be_moving(monkeypatch, views, expected):
     told, time = [], 0.0
     monkeypatch.setattr(_leaders, "now", lambda: time)
-    session, follower = types.SimpleNamespace(is_silent=bool), _leaders._Follower(told.append)
+    session = types.SimpleNamespace(is_silent=bool)
+    follower = _leaders._Follower(told.append, pytest.fail)
     follower.receive(session, LED)
     follower.interrupt()
     for view in views:
         time += 0.6
         follower.receive(session, view)
     assert [("silent" if h.silent else "led") if h else "nobody" for h in told] == expected
+
+
+def test_a_watch_without_a_leader_warns_once_that_it_knows_nothing_new(monkeypatch):
+    told, warned, time, frozen = [], [], 0.0, False
+    monkeypatch.setattr(_leaders, "now", lambda: time)
+    session = types.SimpleNamespace(is_silent=lambda: frozen)
+    follower = _leaders._Follower(told.append, warned.append)
+    cut_off = {"view": {"incomplete": "no answer from b and c"}}
+    for view in _view(), _view(lent={"peer": "b"}), cut_off, cut_off, _view():
+        follower.receive(session, view)
+
+    time, frozen = 3.0, True
+    follower._update()
+    follower._update()
+    reasons = [text.partition(": ")[2] for text in warned]
+    assert (told, reasons) == ([None], ["no answer from b and c", "its peer does not answer"])
 
 
 def test_a_peer_that_is_cut_off_does_not_say_that_nobody_leads(new_cluster, connect):
