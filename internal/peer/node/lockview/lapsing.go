@@ -88,18 +88,20 @@ func (s *State) addLeases(state *LockState) {
 		return
 	}
 	state.Stays = s.stays(state.Name)
+	describeLoose(state, s.loose[state.Name])
+}
 
-	anyAlive := false
-	for _, h := range s.loose[state.Name] {
+// describeLoose adds the loose holds of a lock to its state.
+func describeLoose(state *LockState, loose []LooseHold) {
+	for _, h := range loose {
 		if !h.Dead {
 			state.Moving = append(state.Moving, uint64(h.Token))
 		}
 		if !h.Moved {
 			state.LetGo, state.LetGoLabel = true, h.Label
-			anyAlive = anyAlive || !h.Dead
 		}
 	}
-	state.LetGoDead = state.LetGo && !anyAlive
+	state.LetGoDead = state.LetGo && len(state.Moving) == 0
 }
 
 // stays sums up the sharers that may keep others out although no peer lists them. Any other sharer

@@ -32,7 +32,7 @@ type LockState struct {
 	// LetGo says that this peer has recently let a hold go, which had LetGoLabel.
 	LetGo      bool
 	LetGoLabel string
-	// LetGoDead says that the programs of all such holds are known to be dead.
+	// LetGoDead says that the programs of all such holds are known to be dead, and that no other hold is moving.
 	LetGoDead bool
 	// Moving has the tokens of the holds that have recently left this peer, and may go on at any peer.
 	Moving []uint64
