@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/access/invite"
+	"github.com/conchlock/conch/internal/peer/holdlog"
 	"github.com/conchlock/conch/internal/peer/join"
 	"github.com/conchlock/conch/internal/peer/state"
 	"github.com/conchlock/conch/internal/sys/statedir"
@@ -269,7 +270,9 @@ func TestDirectory(t *testing.T) {
 			t.Error("a refused invitation has changed the directory")
 		}
 		must(0, rejoin(cfg))
-		if files := filesIn(dir); len(files) != len(before) {
+		files := filesIn(dir)
+		maps.DeleteFunc(files, func(name, _ string) bool { return strings.HasPrefix(name, holdlog.File) }) // Leaving has deleted them.
+		if len(files) != len(before) {
 			t.Errorf("the directory has %v", slices.Sorted(maps.Keys(files)))
 		}
 	})

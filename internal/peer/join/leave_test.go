@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -107,7 +108,7 @@ func TestLeftoversWithKeysAreDeleted(t *testing.T) {
 			}
 			step()
 			files := filesIn(dir)
-			delete(files, "audit.log")
+			maps.DeleteFunc(files, func(name, _ string) bool { return name == "audit.log" || strings.HasPrefix(name, "holds.log") })
 			if names := slices.Sorted(maps.Keys(files)); !slices.Equal(names, []string{join.File, "state.db", "state.db.1"}) {
 				t.Errorf("the directory has %v", names)
 			}
