@@ -357,3 +357,13 @@ func TestRightsComeBeforeTheLimit(t *testing.T) {
 		s.match(ours, "ours leader a released")
 	})
 }
+
+func TestReservationThatIsAcquiredAgainAfterAStepIsOneHold(t *testing.T) {
+	play(t, func(s scene) {
+		build := s.Peer("a").Mutex("x").Reservation("build-7", conch.WithLabel("build"))
+		s.must(build.Acquire(s.t.Context(), time.Hour))
+		s.must(s.lock(s.Client("b"), "x", "deploy", conch.WithOwner("build-7"), cmdjob.Supervised()).Unlock())
+		s.must(build.Acquire(s.t.Context(), time.Hour))
+		s.want("c", "x", "deploy step b released", "build reservation a held")
+	})
+}

@@ -74,6 +74,8 @@ type Entry struct {
 	Format int      `json:"format,omitempty"` // of begun
 	Owner  *Owner   `json:"of,omitempty"`     // of begun
 	Peers  []string `json:"peers,omitempty"`  // of started: the other peers
+	// Follows says, of begun, that the file continues the older one. Otherwise a file between them may be lost.
+	Follows bool `json:"follows,omitempty"`
 
 	// Routine entries have files of their own, so that they cannot push the others out.
 	Routine bool `json:"-"`

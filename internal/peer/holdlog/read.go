@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/conchlock/conch/view"
@@ -75,7 +76,11 @@ func (l *Log) feed(r *reader) error {
 		if err != nil {
 			return err
 		}
-		r.readFile(text, name == routineFile || name == routineFile+older)
+		routine := strings.HasPrefix(name, routineFile)
+		if len(text) == 0 { // Nothing vouches for the time since an older file.
+			*r.beginning(routine) = time.Time{}
+		}
+		r.readFile(text, routine)
 	}
 
 	l.mu.Lock()
@@ -105,7 +110,7 @@ type reader struct {
 
 	answer        Answer
 	stays         map[stayID]Entry
-	begins        time.Time            // of the oldest file for entries that are not routine
+	begins        time.Time            // since when the files for entries that are not routine are complete
 	routineBegins time.Time            // likewise, for routine entries
 	lastSeen      map[uint64]time.Time // by incarnation
 	marks         []Entry              // The entries about the log itself, in order.
@@ -115,16 +120,17 @@ func (r *reader) gap(peer string, from, to time.Time, reason string) {
 	r.answer.Gaps = append(r.answer.Gaps, view.Gap{Peers: []string{peer}, From: from, To: to, Reason: reason})
 }
 
+// beginning returns the field that says since when a kind of files is complete.
+func (r *reader) beginning(routine bool) *time.Time {
+	if routine {
+		return &r.routineBegins
+	}
+	return &r.begins
+}
+
 func (r *reader) readFile(text []byte, routine bool) {
-	name, _ := json.Marshal(r.lock) // It cannot fail for a string.
 	damaged := false
 	for line := range bytes.Lines(text) {
-		// Parsing takes most of the time, so whole lines about other locks are skipped.
-		isAboutHold := bytes.Contains(line, []byte(`"lock":`)) && bytes.HasSuffix(line, []byte("}\n"))
-		if r.lock != "" && !damaged && isAboutHold && !bytes.Contains(line, name) {
-			continue
-		}
-
 		e := Entry{Routine: routine}
 		if err := json.Unmarshal(line, &e); err != nil {
 			damaged = true
@@ -143,12 +149,12 @@ func (r *reader) readFile(text []byte, routine bool) {
 
 func (r *reader) take(e Entry) {
 	r.lastSeen[e.Run] = latest(r.lastSeen[e.Run], e.At)
+	if begins := r.beginning(e.Routine); e.Event == begun && (begins.IsZero() || !e.Follows) {
+		*begins = e.At
+	}
+
 	switch {
 	case e.Event == begun && e.Routine:
-		r.routineBegins = cmp.Or(r.routineBegins, e.At)
-	case e.Event == begun:
-		r.begins = cmp.Or(r.begins, e.At)
-		r.marks = append(r.marks, e)
 	case e.Lock == "":
 		r.marks = append(r.marks, e)
 	case r.lock != "" && e.Lock != r.lock:
@@ -217,8 +223,8 @@ func (r *reader) findGaps() {
 			previous, peers = e, slices.Clone(e.Peers)
 		case stopped:
 			previous = e
-		case begun: // The start of a run that has begun the oldest file may have been pushed out.
-			if previous.Event == "" {
+		case begun: // The start of a run that has begun the oldest file may have been pushed out, or lost.
+			if previous.Event == "" || !e.Follows {
 				previous = e
 			}
 		}
@@ -234,13 +240,28 @@ func (r *reader) compareRuns(previous, start *Entry) {
 	if previous.Event == "" || previous.Run == start.Run {
 		return
 	}
-	lastSeen := r.lastSeen[previous.Run]
 	if previous.Event != stopped {
-		r.gap(r.self, lastSeen.Add(-crashTime), start.At, "it died in that time, and may not have recorded its last holds")
+		r.gap(r.self, r.completeUntil(previous), start.At, "it died in that time, and may not have recorded its last holds")
 	}
 	if start.Run != previous.Run+1 {
-		r.gap(r.self, lastSeen, start.At, "it may have run in that time without recording holds, as releases before 0.15 do")
+		r.gap(r.self, r.lastSeen[previous.Run], start.At, "it may have run in that time without recording holds, as releases before 0.15 do")
 	}
+}
+
+// completeUntil returns until when the history has all holds of an incarnation that has died. The argument is
+// its earliest mark. A hold whose start was pushed out or dropped has no entry at all, however long it lasted.
+func (r *reader) completeUntil(first *Entry) time.Time {
+	if first.Event != started {
+		return time.Time{}
+	}
+
+	until := r.lastSeen[first.Run].Add(-crashTime)
+	for _, m := range r.marks {
+		if m.Event == dropped && m.Run == first.Run && m.Since.Before(until) {
+			until = m.Since
+		}
+	}
+	return until
 }
 
 // diedWithPeer reports whether a stay has no end because its peer has died. An end can also be missing because
