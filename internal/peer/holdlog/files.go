@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/conchlock/conch/internal/sys/outfile"
 )
 
 // File begins the names of all files of the history.
@@ -73,6 +75,12 @@ func (d Dir) Append(name string, text []byte) error {
 	f, err := os.OpenFile(d.path(name), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
+	}
+
+	// A file that root has made would keep the directory's user from ever recording again.
+	owner := outfile.OwnerOf(string(d))
+	if size == 0 && owner.LockedOut() {
+		_ = owner.Give(d.path(name)) // Only root can, and the file serves this process either way.
 	}
 
 	_, err = f.Write(text)
