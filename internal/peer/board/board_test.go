@@ -14,6 +14,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/node/contacts"
 	"github.com/conchlock/conch/internal/peer/node/lockview"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/rpc/viewcodec"
@@ -95,15 +96,15 @@ func (f *fake) Steer(lock string, w node.Demand) (*lockview.HoldState, error) {
 
 func (f *fake) ClockAhead() time.Duration { return 0 }
 
-func (f *fake) Peers() (list []node.PeerStatus) {
+func (f *fake) Peers() (list []contacts.Status) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for name := range f.all {
 		if name != f.name {
-			list = append(list, node.PeerStatus{Name: name, Up: f.down[name] == "", Reason: f.down[name], Since: f.turned[name]})
+			list = append(list, contacts.Status{Name: name, Up: f.down[name] == "", Reason: f.down[name], Since: f.turned[name]})
 		}
 	}
-	slices.SortFunc(list, func(a, b node.PeerStatus) int { return strings.Compare(string(a.Name), string(b.Name)) })
+	slices.SortFunc(list, func(a, b contacts.Status) int { return strings.Compare(string(a.Name), string(b.Name)) })
 	return list
 }
 

@@ -4,16 +4,16 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/peer/node"
+	"github.com/conchlock/conch/internal/peer/node/contacts"
 )
 
 // peers lists the others whose answers belong in the view, sorted by name.
 //
 // A peer without a vote has no link to most of its kind, and cannot tell whether they are up. It
 // goes by the voters' reports, and so asks only those that have to do with the lock.
-func (w *watch) peers() []node.PeerStatus {
+func (w *watch) peers() []contacts.Status {
 	peers := w.board.local.Peers()
-	named := make(map[algo.PeerName]node.PeerStatus)
+	named := make(map[algo.PeerName]contacts.Status)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range peers {
@@ -33,7 +33,7 @@ func (w *watch) peers() []node.PeerStatus {
 			peers[i] = g
 		}
 	}
-	return slices.DeleteFunc(peers, func(p node.PeerStatus) bool {
+	return slices.DeleteFunc(peers, func(p contacts.Status) bool {
 		_, has := named[p.Name]
 		return p.Unlinked() && !has
 	})
@@ -41,7 +41,7 @@ func (w *watch) peers() []node.PeerStatus {
 
 // linkOf tells one stretch of time in which a peer is up from another. A link on demand comes and
 // goes while the peer stays.
-func linkOf(p node.PeerStatus) link {
+func linkOf(p contacts.Status) link {
 	switch {
 	case !p.Up:
 		return link{}
@@ -52,8 +52,8 @@ func linkOf(p node.PeerStatus) link {
 }
 
 // sameGuests reports whether two reports lead to the same peers.
-func sameGuests(a, b []node.PeerStatus) bool {
-	return slices.EqualFunc(a, b, func(x, y node.PeerStatus) bool {
+func sameGuests(a, b []contacts.Status) bool {
+	return slices.EqualFunc(a, b, func(x, y contacts.Status) bool {
 		return x.Name == y.Name && x.Incarnation == y.Incarnation && x.Up == y.Up
 	})
 }
