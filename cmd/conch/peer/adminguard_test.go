@@ -58,9 +58,9 @@ func TestAdminRules(t *testing.T) {
 	cert := authority.Peer(t, "a") // Windows cannot replace the file while the first peer reads it.
 	ruled, _ := adminPeer(t, conch.Peers{"a": peers["a"]}, "--tls-cert", cert, "--rules", rules)
 	open, _ := adminPeer(t, conch.Peers{"a": peers["b"]}, "--tls-cert", cert)
-	paths := []string{"/healthz", "/readyz", "/metrics", "/ui/", "/debug/pprof/"}
+	paths := []string{"/healthz", "/readyz", "/metrics", "/ui/", "/debug/pprof/", "/ui/api/holds?source=0&name=x"}
 	for who, want := range map[string]struct{ ruled, open string }{
-		"seer": {"yyyy-", "yyyyy"}, "operator": {"yyyyy", "yyyyy"}, "job": {"yy---", "yyyyy"}, "nobody": {"yy---", "yy---"}, "plain": {"yy---", "yyyyy"},
+		"seer": {"yyyy-y", "yyyyyy"}, "operator": {"yyyyyy", "yyyyyy"}, "job": {"yy----", "yyyyyy"}, "nobody": {"yy----", "yy----"}, "plain": {"yy----", "yyyyy-"},
 	} {
 		client, plain := &http.Transport{}, who == "plain"
 		if !plain {
@@ -84,12 +84,15 @@ func TestAdminRules(t *testing.T) {
 				if err != nil {
 					t.Fatalf("%s: %v", who, err)
 				}
-				io.Copy(io.Discard, answer.Body)
+				text, err := io.ReadAll(answer.Body)
 				answer.Body.Close()
-				switch answer.StatusCode {
-				case http.StatusForbidden:
+				if err != nil {
+					t.Fatalf("%s: %v", who, err)
+				}
+				switch code := answer.StatusCode; {
+				case code == http.StatusForbidden, strings.Contains(string(text), "has no client certificate"):
 					got += "-"
-				case http.StatusOK, http.StatusServiceUnavailable: // it may not be ready yet
+				case code == http.StatusOK, code == http.StatusServiceUnavailable: // it may not be ready yet
 					got += "y"
 				default:
 					t.Errorf("%s%s: %s", url, path, answer.Status)

@@ -4,6 +4,7 @@ package setup
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
@@ -132,6 +134,44 @@ func TestLocalAdminAddress(t *testing.T) {
 			if answer.StatusCode != want {
 				t.Errorf("%s with %q: %s, want %d", path, flags, answer.Status, want)
 			}
+		}
+	}
+}
+
+// Every user of the machine reaches the admin address, but only those with access to the socket may read
+// notes and past holds.
+func TestLocalPageHidesNotesAndHistory(t *testing.T) {
+	t.Parallel()
+	dir := system.ShortDir(t)
+	p := child.Start(t, child.Self("init", "--local", "--dir", dir, "--admin", "127.0.0.1:0"))
+	p.Await("/ui/")
+	api := regexp.MustCompile(`http://127.0.0.1:\d+`).FindString(p.Printed()) + "/ui/api/"
+
+	addr := local.UnixPrefix + filepath.Join(dir, local.SocketName)
+	c, err := client.Dial(t.Context(), client.Config{Addr: addr})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	hold, err := c.Mutex("api").Lock(t.Context(), conch.AsLeader())
+	if err == nil {
+		err = hold.SetNote(t.Context(), []byte("private"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for path, want := range map[string]string{"lock": `"leads":true`, "holds": "no client certificate"} {
+		answer, err := http.Get(api + path + "?source=0&name=api")
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, err := io.ReadAll(answer.Body)
+		if err := errors.Join(err, answer.Body.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(string(text), want) || strings.Contains(string(text), "private") {
+			t.Errorf("%s has %s", path, text)
 		}
 	}
 }
