@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/chromedp/chromedp"
 )
 
 // socket returns the address of a peer for --addr.
@@ -60,12 +62,20 @@ func TestScreenOfAJobHasAllProblems(t *testing.T) {
 func TestRecentHolds(t *testing.T) {
 	t.Parallel()
 	o := operate(t)
+	o.tab = open(t, serve(t, "ui", "--addr", o.socket("a")), chromedp.EmulateViewport(1280, 900))
 	o.background("lead", "api", "--addr", o.socket("b"), "--label", "<b id=markup>api-1", "--", "sh", "-c", `"$0" note set api '<b id=markup>10.0.0.5:80' && exec sleep 1000`, conch)
 	o.says("#leaders", "Note: <b id=markup>10.0.0.5:80")
 	o.hold("c", "lead", "api", "api-2")
 	o.says("#leaders", "1 candidate")
 	o.click("[data-lock=api]")
 	o.says("#holds li", "held")
+
+	// Every member reads its whole history for an answer, so the page does not ask while nothing changes.
+	const requests = `performance.getEntriesByType("resource").filter(e => e.name.includes("api/holds"))`
+	o.wait(requests + `.some(e => performance.now() > e.responseEnd + 10000)`)
+	if n := value[int](o.tab, requests+".length"); n > 2 {
+		t.Errorf("the page has asked %d times for the same holds", n)
+	}
 
 	o.shell(`conch unlock api --force --reason test --addr "$1"`, o.socket("a"))
 	o.says("#holds li:nth-child(2)", "forced")

@@ -1,4 +1,5 @@
 const patience = 15_000; // milliseconds; the server gives up on a peer sooner
+const quietRest = 30_000; // further milliseconds before the next request, if the subject has not changed
 
 // Question asks the server about one job or lock, again and again. Its requests are short, because a
 // browser has only six connections to a server for all its tabs.
@@ -7,6 +8,7 @@ export class Question<T> {
   error = ""; // why there is no newer one
 
   private name = "";
+  private state?: string; // of the subject, at the latest request
   private due = 0; // when to ask next
   private asking?: AbortController;
 
@@ -19,14 +21,18 @@ export class Question<T> {
   }
 
   // keepAsking sends a request if one is due. An empty name ends the question. Without a source, the answer stays.
-  keepAsking(name: string, source?: number): void {
+  // For an expensive question, pass the state of its subject: requests are rare while that stays the same.
+  keepAsking(name: string, source?: number, state?: string): void {
     if (name !== this.name) {
       this.asking?.abort();
-      [this.name, this.value, this.error, this.due, this.asking] = [name, undefined, "", 0, undefined];
+      [this.name, this.value, this.error, this.due, this.asking, this.state] = [name, undefined, "", 0, undefined, undefined];
     }
 
     const isWanted = name !== "" && (!document.hidden || this.due === 0);
-    if (isWanted && source !== undefined && !this.asking && performance.now() >= this.due) {
+    const isQuiet = state !== undefined && state === this.state && !this.error;
+    const isDue = performance.now() >= this.due + (isQuiet ? quietRest : 0);
+    if (isWanted && source !== undefined && !this.asking && isDue) {
+      this.state = state;
       void this.ask(source);
     }
   }

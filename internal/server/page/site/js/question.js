@@ -1,4 +1,5 @@
 const patience = 15_000;
+const quietRest = 30_000;
 export class Question {
     path;
     rest;
@@ -6,6 +7,7 @@ export class Question {
     value;
     error = "";
     name = "";
+    state;
     due = 0;
     asking;
     constructor(path, rest, changed) {
@@ -16,13 +18,16 @@ export class Question {
     get current() {
         return this.error ? undefined : this.value;
     }
-    keepAsking(name, source) {
+    keepAsking(name, source, state) {
         if (name !== this.name) {
             this.asking?.abort();
-            [this.name, this.value, this.error, this.due, this.asking] = [name, undefined, "", 0, undefined];
+            [this.name, this.value, this.error, this.due, this.asking, this.state] = [name, undefined, "", 0, undefined, undefined];
         }
         const isWanted = name !== "" && (!document.hidden || this.due === 0);
-        if (isWanted && source !== undefined && !this.asking && performance.now() >= this.due) {
+        const isQuiet = state !== undefined && state === this.state && !this.error;
+        const isDue = performance.now() >= this.due + (isQuiet ? quietRest : 0);
+        if (isWanted && source !== undefined && !this.asking && isDue) {
+            this.state = state;
             void this.ask(source);
         }
     }
