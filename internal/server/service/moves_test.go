@@ -144,7 +144,7 @@ func TestTicketWhileStopping(t *testing.T) {
 			t.Error("the peer still waits, or gives another ticket the second time")
 		}
 		p.wantEnded(true)
-		f.refused(p.setNote("late", 1), connect.CodeUnavailable, "resume it")
+		f.refused(p.setNote("late", 1), connect.CodeUnavailable, "stopped renewing")
 		p.moveTo("b").keep()
 	})
 }
@@ -161,7 +161,7 @@ func TestCertainDeathFreesLock(t *testing.T) {
 // The reason for the refusal depends on whether the rival's voter is in the first majority that
 // answers. So the ticket is shown at that voter, or while it is down.
 func TestHoldIsNotResumed(t *testing.T) {
-	for at, reason := range map[string]string{"a": "has passed on", "b": "has expired"} {
+	for at, reason := range map[string]string{"a": "has passed on", "b": "do not know it"} {
 		report := withFleet(t, func(t *testing.T, f *fleet) {
 			p := f.enter(nil).withTicket()
 			if rival := f.rival("a"); happens(rival, fleetTTL) || !happens(rival, fleetTTL*6/10) {
@@ -212,7 +212,7 @@ func TestDowngradeMoves(t *testing.T) {
 			p = p.at("c")
 			f.must(nil, p.resume(t.Context(), func(r *conchv1.ResumeRequest) { r.Share = new(conchv1.Share) }))
 			p.keep()
-			f.refused(p.at("b").resume(t.Context()), connect.CodeAborted, "different share")
+			f.refused(p.at("b").resume(t.Context()), connect.CodeAborted, "downgraded meanwhile")
 			f.enter(new(conchv1.Share)).release()
 			rival := f.rival("c")
 			if p.keep(); happens(rival, 1) {

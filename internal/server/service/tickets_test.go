@@ -47,16 +47,16 @@ func TestBadTickets(t *testing.T) {
 			{func(r *request) { r.Ticket = r.Ticket[:60] }, bad, "damaged"},
 			{func(r *request) { r.Lock = "y" }, bad, `lock "x", not for "y"`},
 			{func(r *request) { r.Move = 0 }, bad, "move is missing"},
-			{func(r *request) { r.Move = 1 }, used, "already used"},
-			{func(r *request) { r.Move = 2 }, used, "already used"},
+			{func(r *request) { r.Move = 1 }, used, "already taken the hold over"},
+			{func(r *request) { r.Move = 2 }, used, "already taken the hold over"},
 			{f.edited(func(t *ticket) { t.Cluster = "other" }), bad, `cluster "other", but this peer belongs to "conch"`},
 			{f.edited(func(t *ticket) { t.Peer = "A" }), bad, "damaged"},
 			{f.edited(func(t *ticket) { t.Time = algo.MaxTime + 1 }), bad, "damaged"},
 			{f.edited(func(t *ticket) { t.Token = 1 << 60 }), bad, "damaged"},
 			{f.edited(func(t *ticket) { t.Of = 3 }), bad, "damaged"},
-			{f.edited(func(t *ticket) { t.Key++ }), over, "never issued"},
-			{f.edited(func(t *ticket) { t.Token = 1 << 52 }), over, "never issued"},
-			{f.edited(func(t *ticket) { t.Peer = "nobody" }), over, "never issued"},
+			{f.edited(func(t *ticket) { t.Key++ }), over, "do not know it"},
+			{f.edited(func(t *ticket) { t.Token = 1 << 52 }), over, "do not know it"},
+			{f.edited(func(t *ticket) { t.Peer = "nobody" }), over, "do not know it"},
 		} {
 			for name := range f.servers {
 				f.refused(p.at(name).resume(t.Context(), c.change), c.code, c.words)
