@@ -29,7 +29,7 @@ func (p *Peer) openHistory(cfg Config, kept State, setup algo.Setup) *holdlog.Lo
 
 	log := holdlog.Open(c)
 	p.release = append(p.release, func() error {
-		var ended error = fault.ErrClosed // A node that has not started has had no holds.
+		ended := fault.ErrClosed // A node that has not started has had no holds.
 		if p.Node != nil {
 			ended = p.Node.Err()
 		}
