@@ -1,10 +1,14 @@
 package browser
 
 import (
+	"fmt"
 	"net/url"
 	"os/exec"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -46,19 +50,46 @@ func TestFrozenPeer(t *testing.T) {
 	o.says("#health", "Locks can be acquired at web1")
 }
 
+// The peer freezes before it dies, so that a request for the job's runs has time to fail.
 func TestJobStaysWhenItsPeerStops(t *testing.T) {
 	t.Parallel()
 	o := withPast(t, 8)
 	o.click("[data-job=nightly-report]")
 	o.says("#runs tbody tr", "exit code 3")
+	o.do(chromedp.Evaluate[chromedp.Void](`
+		window.unanswered = false;
+		const send = fetch;
+		window.fetch = async (...request) => {
+			unanswered = true;
+			const response = await send(...request);
+			unanswered = "error" in await response.clone().json();
+			return response;
+		}`))
+	keepsRuns := func() {
+		t.Helper()
+		if runs := o.text("#runs"); !strings.Contains(runs, "exit code 3") || strings.Contains(runs, "cannot be shown") {
+			t.Fatalf("the page has lost the runs: %s", runs)
+		}
+		o.says("#job", "nightly-report failed on web")
+	}
 
+	o.signal("STOP", o.a)
+	o.wait(`(() => {
+		const says = text => document.body.innerText.includes(text);
+		const isSettled = !unanswered || document.querySelector("#runs.old");
+		return says("cannot be shown") || (says("What follows is the last known state") && isSettled);
+	})()`)
+	keepsRuns()
+
+	frozen := o.text("#health")
 	o.signal("KILL", o.a)
+	o.wait(fmt.Sprintf(`document.querySelector("#health").innerText != %q`, frozen))
 	o.says("#health", "What follows is the last known state")
-	o.says("#runs tbody tr", "exit code 3")
-	o.says("#job", "nightly-report failed on web")
-	o.wait(`!document.body.innerText.includes("cannot be shown")`)
+	keepsRuns()
+
 	o.click("#up")
 	o.says("#jobs", "nightly-report")
+	o.says("#members", "was up")
 }
 
 func TestAddressExpires(t *testing.T) {
@@ -81,22 +112,25 @@ func TestAddressExpires(t *testing.T) {
 	old.says("#health h2", "The address of this page has expired.")
 }
 
-// A peer that has just restarted has no connections yet, which is no loss of the majority.
+// A peer that has just restarted has no connections yet, so the page gives it five seconds before it
+// reports a loss of the majority. The other voters are frozen, or they would answer before the page asks.
 func TestOwnPeerRestarts(t *testing.T) {
 	t.Parallel()
-	o := operate(t)
-	p := open(t, serve(t, "ui", "--addr", o.socket("b")))
-	p.says("#health h2", "All is well.")
-	p.do(chromedp.Evaluate[chromedp.Void](`
-		window.alarms = [];
-		new MutationObserver(() => alarms.push(...document.body.innerText.match(/.*no majority.*/i) ?? []))
-			.observe(document.body, { subtree: true, childList: true, characterData: true })`))
+	o := withPast(t, 8)
+	o.signal("KILL", o.a)
+	o.says("#health h2", "The peer does not answer")
+	o.signal("STOP", o.b)
+	o.signal("STOP", o.c)
 
-	o.signal("KILL", o.b)
-	p.says("#health h2", "The peer does not answer")
-	o.background(o.b.Args[1:]...)
-	p.says("#health h2", "All is well.")
-	if alarms := value[[]string](p, "alarms"); len(alarms) > 0 {
-		t.Errorf("the page has said %q", alarms)
+	began := time.Now()
+	restarted := o.background("peer", "--dir", filepath.Join(o.dir, "web1.d"), "--socket", filepath.Join(o.dir, "web1"))
+	t.Cleanup(func() { _ = restarted.Process.Kill() }) // An orderly stop would wait for the other voters.
+	o.wait(`/no majority/i.test(document.body.innerText)`)
+	if after := time.Since(began); after < 5*time.Second {
+		t.Errorf("%s after the restart, the page says: %s", after, o.text("#health"))
 	}
+
+	o.signal("CONT", o.b)
+	o.signal("CONT", o.c)
+	o.says("#health", "Locks can be acquired at web1")
 }
