@@ -15,7 +15,8 @@ import (
 // This file has the ways in which a member finds that it is none any more.
 
 const (
-	// lingerTime is how long a member that was removed still runs, so that its last replies get out.
+	// lingerTime is how long a member that was removed still runs, so that its last replies get out,
+	// and its clients finish their short holds.
 	lingerTime = time.Second
 	// handOverTime is how long Leave waits for the voters to store the change.
 	handOverTime = time.Minute
@@ -57,8 +58,14 @@ func (m *Member) abandoned() bool {
 	return err == nil && k.State == Removed
 }
 
+// Retired returns a channel that is closed when the member knows that it was removed. Its peer ends about
+// a second later, with the holds that it still has.
+func (m *Member) Retired() <-chan struct{} { return m.retired }
+
 // retire stops the peer of a member that was removed.
 func (m *Member) retire() {
+	close(m.retired)
+
 	// If the name is still listed, the member has missed its removal, or another machine has the name now.
 	_, named := m.Configuration().Member(algo.PeerName(m.ownKeys().Name))
 	lockedOut := named && m.leaving.Load() == 0 && !m.abandoned()
