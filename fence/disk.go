@@ -147,8 +147,8 @@ func lockFile(path string, wait bool, open func(string, int, fs.FileMode) (*os.F
 		f, err = open(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666) // before umask: a group that writes together locks together
 		if err == nil {
 			shareWithWriters(f, strings.TrimSuffix(path, lockSuffix))
-		} else if errors.Is(err, fs.ErrExist) {
-			f, err = open(path, os.O_RDWR, 0)
+		} else if errors.Is(err, fs.ErrExist) { // Another writer was faster, or the path is a link to a missing file.
+			f, err = open(path, os.O_RDWR|os.O_CREATE, 0o666)
 		}
 	}
 

@@ -233,3 +233,17 @@ func summed(text []byte) []byte {
 	body := text[:len(text)-sumSize]
 	return fmt.Appendf(bytes.Clone(body), "%s%08x\n", sidecarSum, crc32.Checksum(body, castagnoli))
 }
+
+// The lock file may be a link to a place that a reboot empties, such as /run/lock.
+func TestLockFileIsLinkToMissingFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "report")
+	system.Symlink(t, filepath.Join(t.TempDir(), "report.lock"), path+lockSuffix)
+
+	f, err := OpenFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := f.WriteFile(t.Context(), "report", 1, nil, 0o644); err != nil {
+		t.Error(err)
+	}
+}
