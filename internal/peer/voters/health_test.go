@@ -2,6 +2,7 @@ package voters
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -108,6 +109,20 @@ func TestPeerOfAnotherReleaseAdvisesNoRecovery(t *testing.T) {
 		warnings := strings.Join(s.Health().Warnings, "\n")
 		if strings.Contains(warnings+s.remedy(), "voters recover") || !strings.Contains(warnings, "one release at a time") {
 			t.Errorf("%s: the advice is %q and %q", members, warnings, s.remedy())
+		}
+	}
+}
+
+func TestVoterOfAnotherReleaseIsNotLost(t *testing.T) {
+	s := surveyOf("pinned a b c-")
+	s.Marked = true
+	s.Peers["b"] = Peer{Up: true, Blank: true}
+	s.Peers["c"] = Peer{Refuses: true, Incompatible: true}
+
+	undecided := s.completes(without(s.Configuration, "b"))
+	for _, advice := range []string{s.Blocked(), s.Health().Reason, fmt.Sprint(undecided)} {
+		if strings.Contains(advice, "voters recover") || !strings.Contains(advice, "one release at a time") {
+			t.Errorf("the advice is %q", advice)
 		}
 	}
 }

@@ -104,16 +104,22 @@ func (s *Survey) stalled() bool {
 
 const stallAdvice = "A voter accepts connections, but does not answer: check whether its peer is frozen, and the MTU of the network"
 
+// incompatible reports whether one of the members runs a release that shares no protocol with this peer's.
+// Such a member is not lost, and a recovery could split the cluster.
+func (s *Survey) incompatible(members []algo.Member) bool {
+	return slices.ContainsFunc(members, func(m algo.Member) bool { return s.Peers[m.Name].Incompatible })
+}
+
+const upgradeAdvice = "upgrade one release at a time, or stop all peers and upgrade them together"
+
 // adviseAlone is for a peer that reaches no member, and needs some for a majority.
 func (s *Survey) adviseAlone() string {
 	if s.stalled() {
 		return fmt.Sprintf("%s reaches no other member. %s", s.Self, stallAdvice)
 	}
 
-	// The others may have a majority, which a recovery here would split.
-	if slices.ContainsFunc(s.Voters(), func(name algo.PeerName) bool { return s.Peers[name].Incompatible }) {
-		return fmt.Sprintf("%s reaches no voter, because their releases are too far apart: "+
-			"upgrade one release at a time, or stop all peers and upgrade them together", s.Self)
+	if s.incompatible(s.missing(s.Configuration)) {
+		return fmt.Sprintf("%s reaches no voter, because their releases are too far apart: %s", s.Self, upgradeAdvice)
 	}
 
 	const rejoin = "get an invitation from a present member, stop this peer, and run conch join here"
