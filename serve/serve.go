@@ -51,7 +51,8 @@ type Config struct {
 	Admin string
 
 	// Rules is the file that says who may do what; see docs/security.md. By default, everybody who
-	// reaches the peer may do everything with locks.
+	// reaches the peer may take locks. At the socket, only root and the peer's user may end holds by
+	// force or change the voters.
 	Rules string
 }
 

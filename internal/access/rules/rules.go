@@ -3,7 +3,8 @@
 //
 // Rules only ever allow, so their order does not matter, and a rule that is added takes
 // nothing away. What no rule allows is refused. Without a file there are no rules, and
-// everybody may do everything.
+// this package refuses nothing. At the socket, package service then lets only root and the peer's
+// user end holds by force or change the voters.
 //
 // A limited credential has rights of its own. Its client may do only what both these and the rules
 // allow, so a peer without rules gives it no more than any other.
