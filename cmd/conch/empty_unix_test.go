@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 )
 
@@ -41,4 +42,13 @@ func TestEmptySettingSelectsNoPeer(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLeaveWithAnEmptyDirSelectsNoPeer(t *testing.T) {
+	t.Setenv("CONCH_ADDR", "")
+	_ = os.Unsetenv("CONCH_ADDR")
+	conchtest.Refuses(t, rootCommand(), "leave --dir=", exit.Misused, "--dir is empty: give it")
+
+	// If another setting names the peer, the directory is that of its socket.
+	conchtest.Refuses(t, rootCommand(), "leave --dir= --addr unix:nowhere", exit.NoPeer, "no peer")
 }
