@@ -119,6 +119,16 @@ func TestOwnerSwallowsNoFlag(t *testing.T) {
 	}
 }
 
+func TestNoFlagSwallowsDryRun(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"voters remove c --reason", "voters ttl 20s --by", "prune old/ --notes --reason"} {
+		conchtest.Refuses(t, rootCommand(), line+" --dry-run --addr unix:nowhere", exit.Misused, "has taken --dry-run")
+	}
+	if _, stderr := parse(t, []string{"voters", "remove"}, "reason", "--reason=--dry-run"); strings.Contains(stderr, "has taken") {
+		t.Errorf("a value after = is doubted: %s", stderr)
+	}
+}
+
 func TestDoubtfulValues(t *testing.T) {
 	home, work := t.TempDir(), t.TempDir()
 	t.Setenv("HOME", home)

@@ -32,7 +32,9 @@ func checkSwallowed(cmd *cobra.Command, f *pflag.Flag, value string, args []stri
 	if !IsFlag(cmd.Flags(), next) || slices.Contains(args, "--"+f.Name+"="+value) {
 		return nil
 	}
-	if _, strict := f.Annotations[strictAnnotation]; strict {
+	_, strict := f.Annotations[strictAnnotation]
+	losesDryRun := value == "--dry-run" // The command would make the change that it was only to show.
+	if strict || losesDryRun {
 		return Usage("--%[1]s has taken %[2]s as its value; is a variable not set? If you mean that value, write --%[1]s=%[2]s", f.Name, value)
 	}
 	Warn(cmd, "--%s has taken %s as its value; is its own value missing?", f.Name, value)
