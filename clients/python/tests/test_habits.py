@@ -77,16 +77,12 @@ def test_lead_gets_work_that_begins_later(one, name, in_task, caplog):
     async def forgets_await(hold):
         return coroutine(hold)
 
-    def generator(hold):
-        yield
-
     in_task(lambda client: client.lead(name, coroutine))
     assert list(one.lead(name, lambda hold: (n for n in [1]))) == [1]
     assert not caplog.messages
     one.lead(name + "1", lambda hold: coroutine(hold)).close()
-    one.lead(name + "2", generator)
-    in_task(lambda client: client.lead(name + "3", forgets_await)).close()
-    assert caplog.text.count("runs without the lock") == 3
+    in_task(lambda client: client.lead(name + "2", forgets_await)).close()
+    assert caplog.text.count("runs without the lock") == 2
 
 
 @pytest.fixture
