@@ -6,7 +6,7 @@ import threading
 
 import pytest
 from kinds import LENGTH, each_kind
-from peers import LONG, SOON
+from peers import LONG, SOON, until
 from test_patience import refuse, refuse_but_store
 
 import conch
@@ -45,6 +45,23 @@ def cancel_start(proxy, name, reached, **options):
                 await task
 
     asyncio.run(main())
+
+
+def press_ctrl_c():
+    signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+
+
+def interrupt_begin(proxy, cleanup):
+    """Interrupt the main thread when the next Begin is stored, and keep that call unanswered."""
+
+    def interrupt(call):
+        call.forward()
+        press_ctrl_c()
+        proxy.hang(call)
+
+    proxy.once("Begin", interrupt)
+    before = signal.signal(signal.SIGUSR1, signal.default_int_handler)
+    cleanup.callback(signal.signal, signal.SIGUSR1, before)
 
 
 def assert_one_attempt_left(client, name):
@@ -131,19 +148,30 @@ def test_a_cancellation_after_the_answer_keeps_the_attempt(cluster, other, name,
 
 @pytest.mark.skipif(not hasattr(signal, "pthread_kill"), reason="it needs signals for threads")
 @each_kind
-def test_ctrl_c_keeps_the_attempt(proxy, other, name):
-    def interrupt(call):
-        call.forward()
-        signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
-        proxy.hang(call)
+def test_ctrl_c_keeps_the_attempt(proxy, other, name, cleanup):
+    interrupt_begin(proxy, cleanup)
+    with pytest.raises(KeyboardInterrupt), conch.Conch(proxy.addr) as client:
+        client.lock(name, once="k")
+    assert_one_attempt_left(other, name)
 
-    proxy.once("Begin", interrupt)
-    before = signal.signal(signal.SIGUSR1, signal.default_int_handler)
-    try:
-        with pytest.raises(KeyboardInterrupt), conch.Conch(proxy.addr) as client:
-            client.lock(name, once="k")
-    finally:
-        signal.signal(signal.SIGUSR1, before)
+
+@pytest.mark.skipif(not hasattr(signal, "pthread_kill"), reason="it needs signals for threads")
+def test_a_second_ctrl_c_keeps_the_attempt(proxy, connect, other, name, monkeypatch, cleanup):
+    waits, await_undo = [], _jobs.Run.await_undo
+
+    async def interrupt_first_wait(run):
+        waits.append(run)
+        if len(waits) == 1:
+            press_ctrl_c()
+        await await_undo(run)
+
+    monkeypatch.setattr(_jobs.Run, "await_undo", interrupt_first_wait)
+    interrupt_begin(proxy, cleanup)
+    with pytest.raises(KeyboardInterrupt):
+        connect(proxy.addr).lock(name, once="k")
+
+    # Python warns of a coroutine that is made again but never started.
+    until(lambda: len(waits) == 2, "the interrupted wait begins again")
     assert_one_attempt_left(other, name)
 
 
