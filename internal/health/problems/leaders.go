@@ -13,9 +13,6 @@ import (
 )
 
 const (
-	// LeadFailures follows a leader's name in the name of a second lock. For a while after each failure of its
-	// command, conch lead shares that lock, with the cause as its label.
-	LeadFailures = lockname.LeadFailures
 	// SteadyLead is how long a leader's command must run to count as working.
 	SteadyLead = 10 * time.Minute
 	// manyFailures is how many recent failures are a problem. A single one is an ordinary takeover.
@@ -27,7 +24,7 @@ type Service struct {
 	Led      bool
 	Steady   bool          // The leader has lasted for SteadyLead.
 	Hidden   bool          // A peer that does not answer may have the leader, or a failure.
-	failures []view.Holder // the holds of LeadFailures
+	failures []view.Holder // the holds of lockname.LeadFailures, with the causes as their labels
 }
 
 // Alive reports whether a candidate is known to run. Between two failures, there may be no leader.
@@ -40,7 +37,7 @@ type Services map[string]Service
 func ServicesIn(v *view.View, prefix string) Services {
 	all := make(Services)
 	for _, l := range v.Locks {
-		name, hasFailures := strings.CutSuffix(l.Name, LeadFailures)
+		name, hasFailures := strings.CutSuffix(l.Name, lockname.LeadFailures)
 		s, h := all[name], l.Holder
 		switch {
 		case !strings.HasPrefix(name, prefix):

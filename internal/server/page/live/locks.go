@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/health/problems"
 	"github.com/conchlock/conch/internal/jobs/runners"
 	"github.com/conchlock/conch/internal/text/cronname"
+	"github.com/conchlock/conch/internal/text/lockname"
 	"github.com/conchlock/conch/view"
 )
 
@@ -40,7 +41,7 @@ const (
 var ledgerName = regexp.MustCompile(problems.Ledger + "[0-9a-f]{8}$")
 
 func ownLock(l *view.Lock) (_ OwnLock, isOwn bool) {
-	if service, found := strings.CutSuffix(l.Name, problems.LeadFailures); found {
+	if service, found := strings.CutSuffix(l.Name, lockname.LeadFailures); found {
 		return OwnLock{useFailures, service}, true
 	}
 	if crontab, found := strings.CutSuffix(l.Name, cronname.Lock("")); found && isLead(l) {

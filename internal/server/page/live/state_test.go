@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/health/problems"
+	"github.com/conchlock/conch/internal/text/lockname"
 	"github.com/conchlock/conch/view"
 )
 
@@ -20,7 +20,7 @@ func healthy() *view.Status {
 func TestFindings(t *testing.T) {
 	crashes := func(n int) []view.Lock {
 		sharers := make([]view.Holder, n)
-		return []view.Lock{{Name: "mailer" + problems.LeadFailures, Holder: &sharers[0], Sharers: sharers}}
+		return []view.Lock{{Name: "mailer" + lockname.LeadFailures, Holder: &sharers[0], Sharers: sharers}}
 	}
 	idle := view.Job{Name: "shop/x", Crontab: view.Crontab{Name: "shop", Idle: true}}
 	flaky := view.Job{Name: "sync", State: view.JobOK, LastMissed: noon, Failure: &view.Failure{Run: view.Run{At: noon}}}
