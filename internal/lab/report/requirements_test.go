@@ -2,6 +2,7 @@ package report
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -117,5 +118,17 @@ func TestFlagsOfAnotherStart(t *testing.T) {
 		if strings.Contains(said, "lab1:7400") != shown || strings.Contains(said, "Run 1: flags.") != shown {
 			t.Errorf("incarnation %d: the report should show the flags: %t", incarnation, shown)
 		}
+	}
+}
+
+func TestUnreadablePeersFileIsLeftOut(t *testing.T) {
+	t.Parallel()
+	dir := recorded(t, "ricart-agrawala")
+	if err := os.Mkdir(filepath.Join(dir, "peers.txt"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+
+	if said := handIn(t, dir); strings.Contains(said, "It has this") {
+		t.Errorf("the report shows a peers file:\n%s", said)
 	}
 }

@@ -44,11 +44,10 @@ func (r *run) readSetup() error {
 		return nil
 	}
 
-	text, err := history.ReadText(filepath.Join(r.dir, "peers.txt"))
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
+	// The name is only a guess, so a file that cannot be read must not prevent the report.
+	if text, err := history.ReadText(filepath.Join(r.dir, "peers.txt")); err == nil {
+		r.setup.addPeersFile(text)
 	}
-	r.setup.addPeersFile(text)
 	return nil
 }
 
