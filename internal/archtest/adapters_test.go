@@ -60,6 +60,7 @@ func required(t *testing.T, file string) (version, stamp, revision string) {
 
 // Whoever gets an adapter also gets the version of the main module that the adapter requires. That
 // must not be older than the latest release, or new users begin with faults that have been fixed.
+// The parent of a release's commit is enough, because that commit only sets this requirement.
 func TestAdaptersRequireTheLatestRelease(t *testing.T) {
 	files := adapters(t)
 	page, err := os.ReadFile("../../docs/upgrade.md")
@@ -74,7 +75,7 @@ func TestAdaptersRequireTheLatestRelease(t *testing.T) {
 
 	for _, file := range files {
 		version, _, revision := required(t, file)
-		includesRelease := exec.CommandContext(t.Context(), "git", "--git-dir=../../.git", "merge-base", "--is-ancestor", commit, revision)
+		includesRelease := exec.CommandContext(t.Context(), "git", "--git-dir=../../.git", "merge-base", "--is-ancestor", commit+"^", revision)
 		if out, err := includesRelease.CombinedOutput(); err != nil {
 			t.Errorf("%s requires %s, which does not include release %s: require the commit %s or its tag. %s", file, version, number, commit, out)
 		}

@@ -6,8 +6,9 @@
 // With -here, it makes only the files for this machine's system and processor.
 //
 // With -publish, it makes the files that the workflow Release attaches to a tag, which include the
-// wheel of the Python package. The checkout must be exactly the commit with the version's tag. The
-// interpreter that $PYTHON names, or else python3, must have pip, setuptools and wheel.
+// wheel of the Python package. The checkout must be exactly the commit with the version's tag, and
+// the adapters must require its code. The interpreter that $PYTHON names, or else python3, must have
+// pip, setuptools and wheel.
 //
 // The version is the one that conch version prints, with or without a tag. The same commit and
 // the same version of Go give the same files, on any machine.
@@ -92,6 +93,9 @@ func release(root, dir string, wanted order) error {
 	}
 	if wanted.publish {
 		if err := checkTagged(root, v.name); err != nil {
+			return err
+		}
+		if err := checkAdapters(root); err != nil {
 			return err
 		}
 		if err := writeWheel(root, dir, filepath.Join(work, "python"), v); err != nil {

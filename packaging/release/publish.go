@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,6 +27,39 @@ func checkTagged(root, number string) error {
 	}
 	if changes != "" {
 		return fmt.Errorf("the checkout differs from the tag v%s; publish from a fresh clone:\n%s", number, strings.TrimRight(changes, "\n"))
+	}
+	return nil
+}
+
+// requirement matches the version of the main module in a go.mod. The group is its revision in Git:
+// the commit of a pseudo-version, or else the tag.
+const requirement = `(?m)^\tgithub\.com/conchlock/conch (?:\S*\d{14}-)?(\S+)`
+
+const requireParent = "add a commit that only lets the adapters require its parent, and move the tag to it"
+
+// checkAdapters returns an error unless each adapter requires the code that the checkout at root
+// releases. Whoever gets an adapter gets the version of the main module that it requires. A commit
+// cannot name itself, so the adapters' go.mod files are the only ones that may differ.
+func checkAdapters(root string) error {
+	const modules = "adapters/*/go.mod"
+	files, err := fs.Glob(os.DirFS(root), modules)
+	if err != nil {
+		return err
+	}
+
+	for _, file := range files {
+		required, err := find(root, file, requirement)
+		if err != nil {
+			return err
+		}
+
+		changes, err := git(root, "diff", "--shortstat", required[0], "HEAD", "--", ":(exclude)"+modules)
+		if err != nil {
+			return fmt.Errorf("%s requires %s, which this clone lacks: %w; %s", file, required[0], err, requireParent)
+		}
+		if changes != "" {
+			return fmt.Errorf("%s requires %s, which is not this release (%s): %s", file, required[0], strings.TrimSpace(changes), requireParent)
+		}
 	}
 	return nil
 }

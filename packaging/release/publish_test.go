@@ -25,6 +25,9 @@ func TestPublish(t *testing.T) {
 
 	refused("git tag v1.2.3")
 	run(t, root, "git", "tag", "v1.2.3")
+	refused("require its parent")
+	requireHead(t, root, "conchgocron", "conchkube")
+	run(t, root, "git", "tag", "--force", "v1.2.3")
 
 	first, second := t.TempDir(), t.TempDir()
 	for _, dir := range []string{first, second} {
@@ -51,4 +54,39 @@ func TestPublish(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused("README.md")
+}
+
+// requireHead adds a commit that lets some adapters require its parent.
+func requireHead(t *testing.T, root string, adapters ...string) {
+	t.Helper()
+	head := strings.TrimSpace(run(t, root, "git", "rev-parse", "--short=12", "HEAD"))
+	for _, name := range adapters {
+		run(t, filepath.Join(root, "adapters", name), "go", "mod", "edit", "-require=github.com/conchlock/conch@v0.0.0-20260102030405-"+head)
+	}
+	commit(t, root)
+}
+
+func TestAdaptersMustRequireTheReleasedCode(t *testing.T) {
+	root := checkout(t)
+	refused := func(want string) {
+		t.Helper()
+		err := checkAdapters(root)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+
+	requireHead(t, root, "conchgocron")
+	refused("adapters/conchkube/go.mod requires")
+
+	requireHead(t, root, "conchkube")
+	if err := checkAdapters(root); err != nil {
+		t.Errorf("only the adapters' requirements have changed since the commits that they require: %v", err)
+	}
+
+	if err := write(filepath.Join(root, "conch.go"), "package conch"); err != nil {
+		t.Fatal(err)
+	}
+	commit(t, root)
+	refused("1 file changed")
 }
