@@ -149,6 +149,12 @@ need_test_tools() {
 	need_grpcurl
 }
 
+# need_java provides the programs with which a slow test follows the manual's steps for Java.
+need_java() {
+	need javac default-jdk-headless
+	need openssl
+}
+
 need_grpcurl() {
 	go build -modfile=tools/go.mod -o "$tools/grpcurl/" github.com/fullstorydev/grpcurl/cmd/grpcurl
 	PATH=$tools/grpcurl:$PATH

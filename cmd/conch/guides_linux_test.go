@@ -23,6 +23,7 @@ type guide struct {
 var (
 	fencedBlock = regexp.MustCompile("(?s)```\n *(.*?)\n *```")
 	inlineCode  = regexp.MustCompile("`((?:sudo )?conch [^`\n]*)`")
+	javaBlock   = regexp.MustCompile("(?s)```java\n(.*?)```")
 	// withoutPackage adapts a command to an ordinary user, whose files are in the home directory.
 	withoutPackage = strings.NewReplacer("sudo ", "", "/etc/", "./", "/var/backups/", "./")
 )
@@ -150,6 +151,7 @@ func TestGuidesUnderLoad(t *testing.T) {
 	web1.awaitStatus(healthy)
 
 	r.connectClient(web1, outside)
+	r.connectJava(web1, outside)
 	r.service = startBilling(outside)
 	r.replaceCredential(web1, outside)
 	r.monitor(web1, outside)
@@ -165,6 +167,44 @@ func (r *routine) connectClient(member, outside *machine) {
 	member.run(0, r.clients.command(heading, "invite"))
 	outside.run(0, "echo 'echo sent' >send.sh; chmod +x send.sh")
 	outside.says(0, r.clients.command(heading, "conch lock"), "sent")
+}
+
+// javaProgram prints the view of the peer at its argument. The guide's code makes its client.
+const javaProgram = `
+import java.net.URI;
+import java.net.http.*;
+import java.util.List;
+import javax.net.ssl.*;
+
+class View {
+	public static void main(String[] args) throws Exception {
+		%s
+		var request = HttpRequest.newBuilder(URI.create("https://" + args[0] + ":7420/conch.v1.Views/Get"))
+			.header("Content-Type", "application/json").POST(HttpRequest.BodyPublishers.ofString("{}")).build();
+		var answer = client.send(request, HttpResponse.BodyHandlers.ofString());
+		System.out.println("status " + answer.statusCode() + ": " + answer.body());
+	}
+}
+`
+
+func (r *routine) connectJava(member, outside *machine) {
+	const heading = "Java"
+	convert, java := r.clients.command(heading, "keytool"), r.clients.command(heading, "java -D")
+	makeClient := javaBlock.FindStringSubmatch(r.clients.text)
+	if makeClient == nil {
+		r.t.Fatal("clients.md has no Java code")
+	}
+
+	hasTools := outside.start("command -v javac && command -v openssl").Wait() == 0
+	if !hasTools {
+		r.t.Log("the commands for Java are skipped, because they take a JDK and openssl")
+		return
+	}
+
+	member.run(0, r.clients.command("Prometheus and curl", "--pem"))
+	outside.run(0, convert)
+	outside.run(0, "cat >View.java <<'END'"+fmt.Sprintf(javaProgram, makeClient[1])+"END")
+	outside.says(0, strings.Replace(java, "...", "View.java "+member.ip, 1), "status 200", member.name)
 }
 
 func (r *routine) replaceCredential(member, outside *machine) {
