@@ -56,7 +56,8 @@ func (g *generator) line() (line, reference string) {
 
 	inBackground := g.oneIn(4)
 	hiddenAt := g.rng.IntN(8) // It is often behind the end of the chain.
-	for i := range 1 + g.rng.IntN(4) {
+	pipelines := 1 + g.rng.IntN(4)
+	for i := range pipelines {
 		if i > 0 {
 			line += g.oneOf(" && ", "&&")
 		}
@@ -67,9 +68,13 @@ func (g *generator) line() (line, reference string) {
 
 		code := 1 + g.rng.IntN(125)
 		line += g.oneOf("", "emit | ") + fmt.Sprintf("quit %d%s | pass%s", code, g.redirection(), g.redirection())
-		reference = fmt.Sprintf("%s && (exit %d)", line, code)
-		if inBackground {
-			reference += " & wait $!"
+		switch {
+		case !inBackground:
+			reference = fmt.Sprintf("%s && (exit %d)", line, code)
+		case pipelines == 1: // Before &, bash gives its input to a lone pipeline, but not to a list with &&.
+			reference = fmt.Sprintf("%s & wait $! && (exit %d)", line, code)
+		default:
+			reference = fmt.Sprintf("%s && (exit %d) & wait $!", line, code)
 		}
 	}
 
