@@ -61,6 +61,13 @@ func (h *hold) askTicket(first bool) {
 	s.notice(err)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
+	// A hold that is being given back must stay in its session. With a ticket it could leave, and the
+	// session's Close could overtake its Release. The lock would then stay taken until the lease ends.
+	if h.released {
+		return
+	}
+
 	e := failover.Event{Kind: failover.TicketRefused, Hold: h.number}
 	if h.ticket = answer.GetTicket(); h.ticket != "" {
 		e.Kind, e.Until = failover.TicketIssued, failover.Time(until(answer.GetLease()))

@@ -10,6 +10,8 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
+	conchv1 "github.com/conchlock/conch/proto/conch/v1"
+	"github.com/conchlock/conch/proto/conch/v1/conchv1connect"
 )
 
 // A peer that is stopped waits for a holder that cannot move, and not for the rest of the lease.
@@ -77,5 +79,35 @@ func TestNoResumeAtStoppingPeer(t *testing.T) {
 		if got := client.Moves(c); got != len(holds) {
 			t.Errorf("%d holds have made %d moves", len(holds), got)
 		}
+	})
+}
+
+// lateTicket delivers a ticket just as its hold ends, and delays Release so that other calls overtake it.
+type lateTicket struct{ conchv1connect.LocksClient }
+
+func (l lateTicket) Ticket(ctx context.Context, r *conchv1.TicketRequest) (*conchv1.TicketResponse, error) {
+	answer, err := l.LocksClient.Ticket(ctx, r)
+	<-ctx.Done()
+	return answer, err
+}
+
+func (l lateTicket) Release(ctx context.Context, r *conchv1.ReleaseRequest) (*conchv1.ReleaseResponse, error) {
+	<-time.After(time.Millisecond)
+	return l.LocksClient.Release(ctx, r)
+}
+
+// A hold that is unlocked at a stopping peer is freed there, even if its ticket arrives during the Unlock.
+func TestTicketArrivesDuringUnlock(t *testing.T) {
+	inNetwork(t, "a stops", func(t *testing.T, n *network) {
+		c := n.client("a,b", client.Config{})
+		hold := must(c.Mutex("x").Lock(t.Context()))
+		synctest.Wait()
+		client.WrapCalls(c, func(calls conchv1connect.LocksClient) conchv1connect.LocksClient { return lateTicket{calls} })
+
+		go n.Stop("a")
+		<-time.After(ttl / 40) // The client has a session at b by then, and a still carries the hold.
+
+		check(hold.Unlock())
+		within(t, ttl/10, n.rival())
 	})
 }
