@@ -45,8 +45,8 @@ need_packages() {
 }
 
 # need_version COMMAND VERSION [GO-PACKAGE] puts that version of a tool into PATH, because
-# the findings of linters vary. It takes the binary of conda-forge if micromamba is there.
-# Otherwise it compiles the Go package or, if none is given, uses pip.
+# the findings of linters vary. It compiles a Go package, because a linter cannot read code for a newer
+# Go than the one that built it. Other tools come from conda-forge if micromamba is there, or else from pip.
 need_version() {
 	local dir=$tools/$1-$2
 	[ -x "$dir/bin/$1" ] || has micromamba || [ $# = 3 ] || python3 -c 'import ensurepip' 2>/dev/null ||
@@ -62,10 +62,10 @@ install_version() {
 	[ ! -x "$1/bin/$2" ] || return 0
 	echo "installing $2 $3 in $1"
 	rm -rf "$1"
-	if has micromamba; then
-		micromamba create -qy -p "$1" -c conda-forge "$2=$3"
-	elif [ $# = 4 ]; then
+	if [ $# = 4 ]; then
 		GOBIN=$1/bin go install "$4@v$3"
+	elif has micromamba; then
+		micromamba create -qy -p "$1" -c conda-forge "$2=$3"
 	else
 		python3 -m venv "$1" && "$1/bin/pip" install -q "$2==$3"
 	fi
@@ -78,7 +78,7 @@ need_conda() {
 	need_version "$@"
 }
 
-need_golangci_lint() { need_version golangci-lint 2.12.2 github.com/golangci/golangci-lint/v2/cmd/golangci-lint; }
+need_golangci_lint() { need_version golangci-lint 2.16.0 github.com/golangci/golangci-lint/v2/cmd/golangci-lint; }
 
 # need_pytest sets $python to an interpreter that has pytest, gevent and eventlet, and can build wheels.
 # With micromamba, that is the oldest Python that clients/python supports.

@@ -21,9 +21,12 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # Some modules need a later patch release than go.mod names.
+          go-version: "1.27" # Other modules may need a later patch release than go.mod names.
           check-latest: true
           cache-dependency-path: "**/go.sum"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - if: github.event_name == 'push' || github.event_name == 'pull_request'
         run: .ci/run
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

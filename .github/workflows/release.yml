@@ -17,7 +17,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false # A release uses nothing that another run has stored.
       - run: sudo apt-get update && sudo apt-get install --yes python3-pip python3-setuptools python3-wheel

@@ -1,6 +1,6 @@
 # An image with one static program and nothing else; docs/containers.md says how to use it.
 #   docker build -f packaging/docker/Dockerfile -t conch:local .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -1,6 +1,6 @@
 module github.com/conchlock/conch/packaging/release
 
-go 1.26.7
+go 1.27.0
 
 require (
 	github.com/Masterminds/semver/v3 v3.5.0
