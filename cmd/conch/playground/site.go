@@ -58,7 +58,9 @@ func buildEngine(ctx context.Context, dir string) error {
 	}
 	wasm := filepath.Join(dir, "engine.wasm")
 	defer os.Remove(wasm)
-	if _, err := goCommand(ctx, []string{"GOOS=js", "GOARCH=wasm"}, "build", "-trimpath", "-ldflags=-s -w", "-o", wasm, engine); err != nil {
+	// With encoding/json/v2 below encoding/json, the download would be a sixth larger.
+	target := []string{"GOOS=js", "GOARCH=wasm", "GOEXPERIMENT=nojsonv2"}
+	if _, err := goCommand(ctx, target, "build", "-trimpath", "-ldflags=-s -w", "-o", wasm, engine); err != nil {
 		return fmt.Errorf("--site works in a clone of the repository: %w", err)
 	}
 	code, err := os.ReadFile(wasm)
