@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/conchlock/conch/algo"
 )
@@ -68,6 +69,32 @@ func TestLockName(t *testing.T) {
 	}
 	if name, err := algo.LockName("zu\u0308rich "); name != "z\u00fcrich" || err != nil {
 		t.Errorf("the lock is %q, %v", name, err)
+	}
+}
+
+// A peer drops its link when a message has a name that it cannot print. So the set of names must not grow
+// with the Unicode tables of the Go that builds Conch.
+func TestLockNamesHaveTheCharactersOfRelease014(t *testing.T) {
+	const want = 148_998 // For so many, unicode.IsPrint is true in Go 1.26.
+	accepted := 0
+	for r := range rune(unicode.MaxRune + 1) {
+		if !unicode.IsPrint(r) {
+			continue
+		}
+		if _, err := algo.LockName("x" + string(r)); err == nil {
+			accepted++
+		}
+	}
+	if accepted != want {
+		t.Errorf("names may have %d characters, want %d", accepted, want)
+	}
+
+	const recent = "x\U0001FAE9" // An emoji of Unicode 16.
+	if _, err := algo.LockName(recent); err == nil || !strings.Contains(err.Error(), "U+1FAE9") {
+		t.Errorf("LockName(%q) = %v, want an error that names the character", recent, err)
+	}
+	if err := algo.CheckLock(recent); err != nil {
+		t.Errorf("a name that a build of 0.14 with a later Go has stored is refused: %v", err)
 	}
 }
 

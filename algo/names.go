@@ -47,9 +47,21 @@ func CheckLock(name string) error {
 // invalid. Names that look alike but are encoded differently have the same normalized
 // spelling. Every lock name that comes from a program or a person goes through
 // LockName. Messages between peers carry the result, which is used unchanged.
+//
+// Unlike [CheckLock], it also refuses characters that are newer than Unicode 15.0. A peer
+// that was built with an older Go cannot print them, and would drop its link to the sender.
 func LockName(typed string) (string, error) {
 	name := lockname.Normal(typed)
-	return name, CheckLock(name)
+	if err := CheckLock(name); err != nil {
+		return name, err
+	}
+
+	for _, r := range name {
+		if !lockname.Known(r) {
+			return name, fmt.Errorf("lock name %q has a character that is newer than Unicode %s, %U", name, lockname.Unicode, r)
+		}
+	}
+	return name, nil
 }
 
 // CheckText returns an error if text, such as a label, is longer than MaxLockName bytes

@@ -25,12 +25,12 @@ func ParsePattern(typed string) (Pattern, error) {
 		return Pattern{}, fmt.Errorf("%q: a * can only be the last character, where it stands for any ending", typed)
 	}
 	if !prefix {
-		name, err := algo.LockName(typed)
-		return Pattern{Text: name}, err
+		name := lockname.Normal(typed) // A credential may have a name that algo.LockName refuses.
+		return Pattern{Text: name}, algo.CheckLock(name)
 	}
 	// With a letter behind it, since a blank at the end of a name would be dropped.
 	const more = "x"
-	if _, err := algo.LockName(start + more); err != nil {
+	if err := algo.CheckLock(lockname.Normal(start + more)); err != nil {
 		return Pattern{}, fmt.Errorf("%q: no lock has a name like this: %w", typed, err)
 	}
 	return Pattern{strings.TrimSuffix(lockname.Normal(start+more), more), true}, nil

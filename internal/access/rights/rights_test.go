@@ -47,6 +47,14 @@ func TestDecode(t *testing.T) {
 	}
 }
 
+// A build of 0.14 with Go 1.27 has put such names into certificates.
+func TestNameWithRecentCharacterKeepsOtherRights(t *testing.T) {
+	r := Decode("locks=report&locks=%F0%9F%AB%A9&locks=%F0%9F%AB%A9-%2A&may=take")
+	if !r.Allow(Take, "report") {
+		t.Errorf("the rights are %s, want take on report", r)
+	}
+}
+
 func TestUnknownRightsAllowNothing(t *testing.T) {
 	for _, text := range []string{"x", "%", "may=take", "locks=%2A", "locks=%2A&may=fly", "locks=%2A&may=take&until=2030", "locks=%2A&may=take&a;b"} {
 		if r := Decode(text); r.AllowAny() || r.Allow(See, "x") || r.Encode() != text {

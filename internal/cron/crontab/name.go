@@ -41,7 +41,7 @@ func (f *File) fullName(given string) string {
 
 // checkJobName returns an error unless a further job can have a full name.
 func (f *File) checkJobName(name string) error {
-	if err := algo.CheckLock(name); err != nil {
+	if _, err := algo.LockName(name); err != nil {
 		return fmt.Errorf("%w: choose another name", err)
 	}
 	if crontab, _, _ := strings.Cut(name, "/"); name == cronname.Lock(crontab) || name == cronname.Check(crontab) {

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
+	"golang.org/x/text/unicode/rangetable"
 )
 
 // MaxLen is the length of the longest name, in bytes.
@@ -20,6 +21,14 @@ const Probe = "conch.unused-lock-for-probes"
 
 // LeadFailures follows a leader's name in the name of the lock whose shared holds report the failures of its command.
 const LeadFailures = ".lead-failures"
+
+// Unicode is the version that has all characters of names. Every release knows it, whichever Go has built it.
+const Unicode = "15.0.0"
+
+var known = rangetable.Assigned(Unicode)
+
+// Known reports whether a character exists in the version [Unicode].
+func Known(r rune) bool { return r < utf8.RuneSelf || unicode.Is(known, r) }
 
 // Normal returns the one spelling of a name that can be typed in several ways which look
 // alike:
