@@ -55,13 +55,7 @@ func LockName(typed string) (string, error) {
 	if err := CheckLock(name); err != nil {
 		return name, err
 	}
-
-	for _, r := range name {
-		if !lockname.Known(r) {
-			return name, fmt.Errorf("lock name %q has a character that is newer than Unicode %s, %U", name, lockname.Unicode, r)
-		}
-	}
-	return name, nil
+	return name, lockname.CheckCharacters("lock name", name)
 }
 
 // CheckText returns an error if text, such as a label, is longer than MaxLockName bytes

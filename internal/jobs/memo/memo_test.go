@@ -163,3 +163,16 @@ func TestLaterVersions(t *testing.T) {
 		t.Errorf("%q, %v: something is missing", encoded, err)
 	}
 }
+
+// Release 0.14 refuses a whole memo if it cannot print one of its keys.
+func TestKeyWithRecentCharacterIsReadButNotAdded(t *testing.T) {
+	const recent = "x\U0001FAE9" // An emoji of Unicode 16.
+	for _, typed := range []string{recent, recent + "\n"} {
+		if _, err := memo.Key(typed); err == nil || !strings.Contains(err.Error(), "U+1FAE9") {
+			t.Errorf("Key(%q) = %v, want an error that names the character", typed, err)
+		}
+	}
+	if _, err := memo.FromMessage(&conchv1.Memo{Runs: []*conchv1.Run{{Key: recent}}}); err != nil {
+		t.Errorf("a stored key is refused: %v", err)
+	}
+}

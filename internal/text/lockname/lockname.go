@@ -4,6 +4,7 @@
 package lockname
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -22,13 +23,19 @@ const Probe = "conch.unused-lock-for-probes"
 // LeadFailures follows a leader's name in the name of the lock whose shared holds report the failures of its command.
 const LeadFailures = ".lead-failures"
 
-// Unicode is the version that has all characters of names. Every release knows it, whichever Go has built it.
-const Unicode = "15.0.0"
+// known has the characters that every release knows, whichever Go has built it.
+var known = rangetable.Assigned("15.0.0")
 
-var known = rangetable.Assigned(Unicode)
-
-// Known reports whether a character exists in the version [Unicode].
-func Known(r rune) bool { return r < utf8.RuneSelf || unicode.Is(known, r) }
+// CheckCharacters returns an error if a new name has a character that an earlier release may not know.
+// The error calls the name by the words in what.
+func CheckCharacters(what, name string) error {
+	for _, r := range name {
+		if r >= utf8.RuneSelf && !unicode.Is(known, r) {
+			return fmt.Errorf("%s %q has a character that is newer than Unicode 15.0, %U", what, name, r)
+		}
+	}
+	return nil
+}
 
 // Normal returns the one spelling of a name that can be typed in several ways which look
 // alike:
