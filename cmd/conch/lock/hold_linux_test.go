@@ -74,9 +74,7 @@ func TestNodeExample(t *testing.T) {
 	}
 	interrupted.Exits(0)
 
-	if code, _, _ := runConch(t, "lock", "nightly-report", "--once", "failed", "--addr", s.socket(1), "--", "false"); code != 1 {
-		t.Fatalf("the failing run exits with %d", code)
-	}
+	conchtest.Start(t, s.socket(1), "lock", "nightly-report", "--once", "failed", "--", "false").Exits(1)
 	late := report(2, "0", "--once", "failed")
 	if late.Exits(1); late.Out.Len() > 0 || !strings.Contains(late.Err.String(), "Error: lock \"nightly-report\": no attempts are left") {
 		t.Errorf("after a failed run:\n%s", late.Printed())

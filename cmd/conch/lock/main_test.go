@@ -33,7 +33,8 @@ func program() *cobra.Command {
 	return root
 }
 
-// runConch runs a command line in this process.
+// runConch runs a command line in this process. The line must not start a command under a lock, because
+// its runner would reap the children of other tests.
 func runConch(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	return conchtest.Run(t, program(), args...)
