@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"crypto/sha512"
 	"errors"
 	"fmt"
 	"io"
@@ -222,6 +223,39 @@ func TestWatchOverASlowLinkIsNotSilent(t *testing.T) {
 		}
 		link.byteTime.Store(0)
 		<-time.After(2 * time.Second)
+	})
+}
+
+// Unlike a socket, a TCP connection is pinged when no whole frame has come for a while.
+func TestWatchOverASlowTCPLinkKeepsItsConnection(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, cluster *conchtest.Cluster) {
+		const locks = 1000
+		for i := range locks {
+			name := fmt.Sprintf("%x", sha512.Sum512(fmt.Append(nil, i))) // It cannot be compressed much.
+			must(cluster.Peer("a").Mutex(name).Lock(t.Context()))
+		}
+
+		slow, on := new(link), client.EnvOf(cluster.Client("a"))
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+			conn, err := on.Dial(ctx, "unix", "conchtest/a")
+			return linkConn{conn, slow, "a"}, err
+		}
+		c := must(client.New(env.On(client.Config{Addr: "127.0.0.1:1"}, env.Client{Clock: on.Clock, Dial: dial})))
+		defer c.Close()
+
+		slow.byteTime.Store(int64(time.Second / 16_000)) // A view takes over 6 seconds.
+		enough := errors.New("a view has come")
+		err := c.Watch(t.Context(), "", func(v view.View) error {
+			if len(v.Locks) != locks {
+				t.Errorf("the view has %d locks, want %d", len(v.Locks), locks)
+			}
+			return enough
+		})
+		if !errors.Is(err, enough) {
+			t.Errorf("the watch has ended without a view: %v", err)
+		}
+		slow.byteTime.Store(0)
+		<-time.After(10 * time.Second)
 	})
 }
 
