@@ -226,7 +226,7 @@ func TestWatchOverASlowLinkIsNotSilent(t *testing.T) {
 	})
 }
 
-// Unlike a socket, a TCP connection is pinged when no whole frame has come for a while.
+// A watch gives up on a silent peer if its first view is late. Over TCP, that view must come in small frames.
 func TestWatchOverASlowTCPLinkKeepsItsConnection(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, cluster *conchtest.Cluster) {
 		const locks = 1000
@@ -243,7 +243,7 @@ func TestWatchOverASlowTCPLinkKeepsItsConnection(t *testing.T) {
 		c := must(client.New(env.On(client.Config{Addr: "127.0.0.1:1"}, env.Client{Clock: on.Clock, Dial: dial})))
 		defer c.Close()
 
-		slow.byteTime.Store(int64(time.Second / 16_000)) // A view takes over 6 seconds.
+		slow.byteTime.Store(int64(time.Second / 6_000)) // A view takes over 16 seconds.
 		enough := errors.New("a view has come")
 		err := c.Watch(t.Context(), "", func(v view.View) error {
 			if len(v.Locks) != locks {
