@@ -90,8 +90,8 @@ func TestLockNamesHaveTheCharactersOfRelease014(t *testing.T) {
 	}
 
 	const recent = "x\U0001FAE9" // An emoji of Unicode 16.
-	if _, err := algo.LockName(recent); err == nil || !strings.Contains(err.Error(), "U+1FAE9") {
-		t.Errorf("LockName(%q) = %v, want an error that names the character", recent, err)
+	if _, err := algo.LockName(recent); err == nil || !strings.Contains(err.Error(), "U+1FAE9; remove") {
+		t.Errorf("LockName(%q) = %v, want an error that names the character and the fix", recent, err)
 	}
 	if err := algo.CheckLock(recent); err != nil {
 		t.Errorf("a name that a build of 0.14 with a later Go has stored is refused: %v", err)

@@ -31,7 +31,7 @@ var known = rangetable.Assigned("15.0.0")
 func CheckCharacters(what, name string) error {
 	for _, r := range name {
 		if r >= utf8.RuneSelf && !unicode.Is(known, r) {
-			return fmt.Errorf("%s %q has a character that is newer than Unicode 15.0, %U", what, name, r)
+			return fmt.Errorf("%s %q has a character that is newer than Unicode 15.0, %U; remove or replace it", what, name, r)
 		}
 	}
 	return nil
