@@ -1,26 +1,27 @@
 package local
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"net"
 	"net/http"
-	"os"
+	"sync/atomic"
 	"time"
 )
 
 const (
-	// pingTime is how long a connection of HTTP/2 may be silent before it is pinged, and then again
-	// before it counts as dead.
+	// pingTime is how long a connection of HTTP/2 may be silent before it is pinged.
 	pingTime = 2 * time.Second
+	// silenceTime is how long it may be silent in all.
+	silenceTime = 2 * pingTime
+	// checkTime is the time between two checks for that.
+	checkTime = 500 * time.Millisecond
 	// frameSize is the smallest limit that HTTP/2 allows. Wire.Heard sees only whole frames, so with
 	// larger ones, a peer behind a slow link would seem silent.
 	frameSize = 16 << 10
 )
 
-// errSilent does not wrap the timeout of the read, which callers would take for their own deadline.
-var errSilent = fmt.Errorf("it has sent nothing for %v", 2*pingTime)
+var errSilent = fmt.Errorf("it has sent nothing for %v", silenceTime)
 
 // timedHTTP2 returns the settings for HTTP/2 over a timedConn. The pings only make a quiet peer send
 // something. They have no time limit, because their answers wait behind all data that is on its way.
@@ -28,29 +29,40 @@ func timedHTTP2() *http.HTTP2Config {
 	return &http.HTTP2Config{SendPingTimeout: pingTime, PingTimeout: math.MaxInt64, MaxReadFrameSize: frameSize}
 }
 
-// timedConn is a connection whose reads fail with errSilent if no byte arrives, not even after a ping. It
-// belongs under TLS, which passes on only whole records.
+// timedConn is a connection that closes itself if no byte arrives, not even after a ping. It belongs under
+// TLS, which passes on only whole records.
+//
+// A deadline for reads would not be enough, because net/http stops reading while a write is blocked.
 type timedConn struct {
 	net.Conn
-	started bool
+	quietChecks atomic.Int32 // since the last byte
 }
 
-// start gives all later reads their time limit. No read may be in progress.
-func (c *timedConn) start() { c.started = true }
+// scheduleCheck starts the checks, or continues them. They end when they have found the connection silent.
+func (c *timedConn) scheduleCheck() {
+	time.AfterFunc(checkTime, func() {
+		c.quietChecks.Add(1)
+		if c.isSilent() {
+			_ = c.Close()
+			return
+		}
+		c.scheduleCheck()
+	})
+}
+
+// isSilent counts checks instead of reading the clock, so the time for which this process was stopped
+// is not held against the peer.
+func (c *timedConn) isSilent() bool {
+	return time.Duration(c.quietChecks.Load())*checkTime > silenceTime
+}
 
 func (c *timedConn) Read(b []byte) (int, error) {
-	if !c.started {
-		return c.Conn.Read(b)
+	n, err := c.Conn.Read(b)
+	if n > 0 {
+		c.quietChecks.Store(0)
 	}
-
-	// The waits before and after the ping each get a deadline. Under a single one, a process that was
-	// stopped for a while would give up before it has sent its ping.
-	for range 2 {
-		_ = c.SetReadDeadline(time.Now().Add(pingTime))
-		n, err := c.Conn.Read(b)
-		if !errors.Is(err, os.ErrDeadlineExceeded) {
-			return n, err
-		}
+	if err != nil && c.isSilent() {
+		return n, errSilent
 	}
-	return 0, errSilent
+	return n, err
 }

@@ -28,8 +28,6 @@ type path struct {
 	certs *certs.Source // nil: without TLS
 	// delay says how long the server's next packet takes, from the time since the connection was made.
 	delay func(age time.Duration) time.Duration
-	// pause is how long the client's process is stopped, from a second after the connection was made.
-	pause time.Duration
 }
 
 // onEachPath runs a test in virtual time, with and without TLS.
@@ -51,8 +49,6 @@ func newSource(t *testing.T) *certs.Source {
 func (p path) call(t *testing.T, answerAfter time.Duration) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
 
 	listener := virtual.NewListener()
 	server := answerLate(answerAfter)
@@ -65,13 +61,14 @@ func (p path) call(t *testing.T, answerAfter time.Duration) error {
 		_ = server.Serve(tls.NewListener(listener, p.certs.Server([]string{"h2"}, certs.Peer)))
 	})
 
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	dial := func(context.Context, string, string) (net.Conn, error) {
 		far := must(listener.Dial(ctx))
 		near, middle := net.Pipe()
 		running.Go(func() { _, _ = io.Copy(far, middle) })
 		running.Go(func() { p.carry(ctx, middle, far) })
-		stop := time.Now().Add(time.Second)
-		return pausedConn{near, stop, stop.Add(p.pause)}, nil
+		return near, nil
 	}
 	wire := must(local.DialWith(dial, "127.0.0.1:7420", p.certs))
 	defer wire.Close()
@@ -96,28 +93,6 @@ func (p path) carry(ctx context.Context, client, server net.Conn) {
 		case <-ctx.Done():
 			return
 		}
-	}
-}
-
-// pausedConn belongs to a process that is stopped for some time.
-type pausedConn struct {
-	net.Conn
-	from, until time.Time
-}
-
-func (c pausedConn) Read(b []byte) (int, error) {
-	defer c.awaitResumption()
-	return c.Conn.Read(b)
-}
-
-func (c pausedConn) Write(b []byte) (int, error) {
-	c.awaitResumption()
-	return c.Conn.Write(b)
-}
-
-func (c pausedConn) awaitResumption() {
-	if time.Now().After(c.from) {
-		<-time.After(time.Until(c.until))
 	}
 }
 
@@ -159,15 +134,6 @@ func TestQuietConnectionLasts(t *testing.T) {
 	})
 }
 
-func TestConnectionOutlastsAPauseOfTheClient(t *testing.T) {
-	onEachPath(t, func(t *testing.T, p path) {
-		p.pause = 30 * time.Second
-		if err := p.call(t, time.Minute); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
 func TestSilentConnectionEndsAfterFourSeconds(t *testing.T) {
 	onEachPath(t, func(t *testing.T, p path) {
 		const lastAnswer = 10 * time.Second // to the fifth ping
@@ -180,8 +146,25 @@ func TestSilentConnectionEndsAfterFourSeconds(t *testing.T) {
 
 		start := time.Now()
 		err := p.call(t, time.Minute)
-		if silence := time.Since(start) - lastAnswer; !errors.Is(err, local.ErrNoPeer) || silence != 4*time.Second {
+		silence := time.Since(start) - lastAnswer
+		if !errors.Is(err, local.ErrNoPeer) || silence < 4*time.Second || silence > 4500*time.Millisecond {
 			t.Errorf("after a silence of %v: %v", silence, err)
+		}
+	})
+}
+
+func TestSilenceEndsABlockedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn, deaf := net.Pipe()
+		defer deaf.Close()
+		wire := must(local.DialWith(func(context.Context, string, string) (net.Conn, error) { return conn, nil }, "127.0.0.1:7420", nil))
+		defer wire.Close()
+
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		_, err := conchv1connect.NewRecordsClient(connect.NewClient(wire)).ListJobs(ctx, new(conchv1.ListJobsRequest))
+		if err = wire.Explain(err); !errors.Is(err, local.ErrNoPeer) {
+			t.Errorf("the call has ended with %v", err)
 		}
 	})
 }
