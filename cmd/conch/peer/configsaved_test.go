@@ -16,6 +16,7 @@ func TestConfigAsPeopleSaveIt(t *testing.T) {
 	t.Parallel()
 	checkAll(t, []checked{
 		{"UTF-16", "\xff\xfe" + strings.Join(strings.Split(strings.ReplaceAll(right, "\n", "\r\n"), ""), "\x00") + "\x00", "", "F is correct: peer a of cluster conch"},
+		{"carriage returns only", strings.ReplaceAll(right, "\n", "\r"), "", "F:1: the line has a carriage return in its middle: save the file with LF or CRLF as its line ending"},
 		{"a code page of Windows", right + "# B\xfcro\n", "", "F:5: not UTF-8 text; save the file as UTF-8"},
 		{"a path of Windows with a tab", "dir = \"C:\\temp\"\n" + right, "", "F: dir: \"C:\\temp\" contains a control character; write a path with \\ in single quotes, as in 'C:\\conch'"},
 		{"a key below the peers", "name = \"a\"" + below + "serve = \"127.0.0.1:9\"\n", "", "F: peers: serve is a setting, not a peer: write it above [peers]"},
