@@ -37,7 +37,7 @@ func TestEmptySettingSelectsNoPeer(t *testing.T) {
 				t.Setenv(c.variable, "")
 			}
 			code, _, stderr := runConch(t, strings.Fields(c.line)...)
-			if code != exit.Misused || !strings.Contains(stderr, c.empty+" is empty: give it") || strings.Contains(stderr, "warning") {
+			if code != exit.Misused || !strings.HasPrefix(stderr, "conch: "+c.empty+" is empty: give it") || strings.Contains(stderr, "warning") {
 				t.Errorf("exit code %d: %s", code, stderr)
 			}
 		})
