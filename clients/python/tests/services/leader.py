@@ -70,8 +70,11 @@ def recycling(stage):
     """Have --max-requests replace every worker between two runs, so that none leads for long."""
     stage.start_pair()
     stage.await_entry("begins", stage.now())
-    for _ in range(4):
-        stage.watch(PERIOD - (time.time() - 0.3) % PERIOD)
+
+    # A late round begins at once, because otherwise a worker would lead for a whole period.
+    first = time.time() + PERIOD - (time.time() - 0.3) % PERIOD
+    for turn in range(4):
+        stage.watch(max(0, first + turn * PERIOD - time.time()))
         for replica in stage.running():
             _recycle(stage, replica)
 
