@@ -56,7 +56,7 @@ func TestLocalClusterOnWindows(t *testing.T) {
 	t.Parallel()
 	l := laptop{t, system.ShortDir(t)}
 	job := func(line string) []string {
-		return []string{"lock", "report", "--schedule", "0 3 1 1 *", "--zone", "Europe/Berlin", "--shell", line}
+		return []string{"lock", "report", "--schedule", "0 3 1 1 *", "--zone", "Europe/Berlin", "--attempts", "2", "--shell", line}
 	}
 	l.says(exit.NoPeer, "conch init", "status")
 	peer := l.start("init", "--local")

@@ -115,9 +115,9 @@ func TestCommandsOnWindows(t *testing.T) {
 		{"lock x --on-ask TERM", role("exit", "0"), exit.Misused, "no signals on Windows"},
 		{"lock x --kill-after 1s", role("exit", "0"), 0, "--kill-after is ignored"},
 		{"lock x --max-time 1ms", role("stay"), exit.TimedOut, "and was ended"},
-		{"lock job --once k", role("exit", "5"), 5, ""},
-		{"lock job --once k", role("print", "$CONCH_KEY"), 0, "k"},
-		{"lock job --once k", role("exit", "6"), 0, ""},
+		{"lock job --once k --attempts 2", role("exit", "5"), 5, ""},
+		{"lock job --once k --attempts 2", role("print", "$CONCH_KEY"), 0, "k"},
+		{"lock job --once k --attempts 2", role("exit", "6"), 0, ""},
 		{"lock x", slices.Concat([]string{os.Args[0], "lock", "x", "--"}, role("exit", "0")), exit.NotAcquired, "it would wait for itself"},
 		{"lock x", slices.Concat(role("start", os.Args[0], "lock", "x", "--"), role("exit", "0")), 0, "it would wait for itself"},
 	} {
@@ -172,7 +172,7 @@ func TestKeeperKilledOnWindows(t *testing.T) {
 	t.Parallel()
 	_, addr := conchtest.Alone(t)
 	for _, command := range [][]string{role("stay"), role(append([]string{"start"}, role("stay")...)...)} {
-		r := start(t, addr, "lock x --once k", command...)
+		r := start(t, addr, "lock x --once k --attempts 3", command...)
 		pid := r.Line()
 		worker := open(t, pid)
 		if slices.Contains(command, "start") {
@@ -186,7 +186,7 @@ func TestKeeperKilledOnWindows(t *testing.T) {
 			t.Errorf("%q still runs", command)
 		}
 	}
-	start(t, addr, "lock x --once k", role("exit", "7")...).Exits(7) // Neither run counts as done.
+	start(t, addr, "lock x --once k --attempts 3", role("exit", "7")...).Exits(7) // Neither run counts as done.
 }
 
 func TestLeftBehindOnWindows(t *testing.T) {
