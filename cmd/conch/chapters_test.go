@@ -24,8 +24,8 @@ var figures = regexp.MustCompile(`(?s)<!-- figures: conch ([^\n]*?) -->\n(.*?)<!
 const firstChapter = "README"
 
 // Simulated figures in chapters are what their commands print. Every algorithm
-// has a chapter, with figures of its own messages and of the death of a peer; the
-// first chapter has those of all.
+// has a chapter, with figures of its own messages. The first chapter has those of
+// all, and it alone has the figures for the death of a peer.
 func TestChapters(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -57,8 +57,12 @@ func TestChapters(t *testing.T) {
 			}
 			return "<!-- figures: conch " + command + " -->\n" + out + "<!-- end of figures -->\n"
 		})
-		if loads == 0 || deaths == 0 {
-			t.Errorf("%s: %d tables of messages, %d of deaths", path, loads, deaths)
+		wantDeaths := 0
+		if name == firstChapter {
+			wantDeaths = 1
+		}
+		if loads == 0 || deaths != wantDeaths {
+			t.Errorf("%s: %d tables of messages and %d of deaths, want at least 1 and exactly %d", path, loads, deaths, wantDeaths)
 		}
 		keep(t, path, got)
 	}
