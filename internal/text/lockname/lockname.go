@@ -62,6 +62,9 @@ func Normal(typed string) string {
 	return name
 }
 
+// NormalPrefix is Normal for the beginning of a name, which may end in white space.
+func NormalPrefix(typed string) string { return strings.TrimSuffix(Normal(typed+"|"), "|") }
+
 // Spellings returns other names for which Normal returns the same: the typed one, and those
 // with accents decomposed, as some file systems have them, or with a blank at an end. What
 // is stored by name may be found under them, if a program has stored it that takes names as
