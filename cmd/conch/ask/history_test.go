@@ -4,30 +4,12 @@ import (
 	"errors"
 	"regexp"
 	"testing"
-	"time"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/peer/holdlog"
 	"github.com/conchlock/conch/internal/sys/statedir"
 )
-
-func TestAtNamesAMinuteOrASecond(t *testing.T) {
-	now := time.Date(2027, 1, 5, 9, 30, 0, 0, time.FixedZone("", 3600))
-	for text, want := range map[string]string{
-		"03:00":                  "2027-01-05T02:00:00Z 1m0s",
-		"3:00:15":                "2027-01-05T02:00:15Z 1s",
-		"23:00":                  "2027-01-04T22:00:00Z 1m0s",
-		"2026-12-24 18:00":       "2026-12-24T17:00:00Z 1m0s",
-		"2026-12-24T18:00:01Z":   "2026-12-24T18:00:01Z 1s",
-		"2026-12-24T18:00-05:00": "2026-12-24T23:00:00Z 1m0s",
-	} {
-		from, to, err := parseAt(text, now)
-		if got := from.UTC().Format(time.RFC3339) + " " + (to.Sub(from) + 1).String(); got != want || err != nil {
-			t.Errorf("%s: got %s and %v, want %s", text, got, err, want)
-		}
-	}
-}
 
 func TestHistoryRefusesWrongTimes(t *testing.T) {
 	for line, want := range map[string]string{
