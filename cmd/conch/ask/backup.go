@@ -81,6 +81,7 @@ func (o *backupOptions) runBackup(ctx context.Context, cmd *cobra.Command, c *cl
 		err = save(cmd.OutOrStdout())
 	} else {
 		regular, err = writeBackup(o.file, save)
+		exit.HoldsNothing(ctx)
 	}
 	if err != nil {
 		return err

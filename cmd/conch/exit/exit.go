@@ -89,7 +89,10 @@ func Main(root *cobra.Command) {
 func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) (int, syscall.Signal) {
 	prepare(root)
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+	root.PersistentPreRunE = func(cmd *cobra.Command, operands []string) error {
+		if root.PersistentPreRun != nil { // Cobra calls only one of the two.
+			root.PersistentPreRun(cmd, operands)
+		}
 		if streams(cmd) {
 			root.SetOut(stdout)
 			root.SetErr(stderr)
@@ -103,6 +106,8 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	root.SetOut(answerOut)
 	root.SetErr(answerErr)
 	cmd, err := root.ExecuteContextC(ctx)
+	HoldsNothing(ctx) // Only the last message is left to print.
+
 	stderr = cmd.ErrOrStderr() // The command may have set one that cannot block.
 	exit, ok := errors.AsType[Error](err)
 	if err != nil && !ok { // cobra has found it, before the command began its work

@@ -20,6 +20,8 @@ type signals struct {
 	last               atomic.Int32 // the last one that came meanwhile
 	reloads            atomic.Bool  // SIGHUP ends nothing, unless the terminal was closed
 	terminal           bool         // there was one when reloads was set
+
+	ended <-chan struct{} // closed when a signal has ended the context
 }
 
 type signalsKey struct{}
@@ -34,6 +36,7 @@ const sameInterrupt = 100 * time.Millisecond
 func interruptible() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &signals{interrupts: make(chan os.Signal, 2), hangUp: make(chan os.Signal, 1), ignored: signal.Ignored(os.Interrupt)}
+	s.ended = ctx.Done()
 	signal.Notify(s.interrupts, os.Interrupt, syscall.SIGTERM)
 	if !signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(s.hangUp, syscall.SIGHUP)
@@ -62,6 +65,24 @@ func interruptible() context.Context {
 		}
 	}()
 	return context.WithValue(ctx, signalsKey{}, s)
+}
+
+// endTime is how long a command that holds nothing gets to end by itself after a signal.
+const endTime = time.Second
+
+// HoldsNothing says that from now on, the command has nothing to give back, to remove or to finish. The first
+// signal then ends the process even if the command does not notice it, as while it writes to a full pipe.
+func HoldsNothing(ctx context.Context) {
+	s, ok := ctx.Value(signalsKey{}).(*signals)
+	if !ok {
+		return
+	}
+
+	go func() {
+		<-s.ended
+		time.Sleep(endTime)
+		command.Die(syscall.Signal(s.by.Load()))
+	}()
 }
 
 // ListenAsJob has signals do to a command that waits what they will do to the one that

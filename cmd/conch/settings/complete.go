@@ -21,7 +21,7 @@ func CompleteLocks(cmd *cobra.Command, args []string, _ string) (names []string,
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() { // A terminal or a pipe would block.
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	c, err := (&Client{Addr: addr, credential: credentialFlag{file: file}, all: cmd.Flags()}).Dial()
+	c, err := (&Client{Addr: addr, credential: credentialFlag{file: file, cmd: cmd}, all: cmd.Flags()}).Dial()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/spf13/pflag"
+	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
@@ -23,6 +23,7 @@ type credentialFlag struct {
 	text string // The file may be a pipe, so only a client reads it again, and only if it is a regular file.
 
 	shared *cmdjob.Credential // nil before the first client
+	cmd    *cobra.Command     // Its context ends the prompt at a terminal.
 }
 
 // forClients returns what the clients of the command share.
@@ -33,8 +34,9 @@ func (c *credentialFlag) forClients() *cmdjob.Credential {
 	return c.shared
 }
 
-func (c *credentialFlag) add(f *pflag.FlagSet) {
-	f.StringVar(&c.file, "credential-file", "", "file with the credential for a cluster on other machines, from conch invite --client (default: $"+
+func (c *credentialFlag) add(cmd *cobra.Command) {
+	c.cmd = cmd
+	cmd.Flags().StringVar(&c.file, "credential-file", "", "file with the credential for a cluster on other machines, from conch invite --client (default: $"+
 		credential.FileEnv+", or the credential itself in $"+credential.Env+")")
 }
 
@@ -44,7 +46,7 @@ func (c *credentialFlag) given() bool { return c.file != "" || credential.InEnvi
 // read returns the credential in the file, or "" without the flag.
 func (c *credentialFlag) read() (string, error) {
 	if c.file != "" && c.text == "" {
-		found, err := readCredential(c.file)
+		found, err := c.load()
 		if errors.As(err, new(exit.Error)) {
 			return "", err
 		} else if err != nil {
@@ -55,13 +57,13 @@ func (c *credentialFlag) read() (string, error) {
 	return c.text, nil
 }
 
-func readCredential(file string) (credential.Credential, error) {
-	terminal := terminalAt(file)
+func (c *credentialFlag) load() (credential.Credential, error) {
+	terminal := terminalAt(c.file)
 	if terminal == nil {
-		return credential.Read(file)
+		return credential.Read(c.file)
 	}
 	defer terminal.Close()
-	text, err := AskSecret(context.Background(), terminal, os.Stderr, "Credential: ", credential.Parse)
+	text, err := AskSecret(c.cmd.Context(), terminal, os.Stderr, "Credential: ", credential.Parse)
 	if err != nil {
 		return credential.Credential{}, err
 	}

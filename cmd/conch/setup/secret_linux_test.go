@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,9 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/access/invite"
 	"github.com/conchlock/conch/internal/testkit/child"
 	"github.com/conchlock/conch/internal/testkit/system"
@@ -88,6 +92,28 @@ func TestPromptLeavesNothing(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A command that missed the signal would die at the prompt, and leave the terminal without its echo.
+func TestInterruptEndsThePromptForACredential(t *testing.T) {
+	t.Parallel()
+	_, terminal := newTerminal(t)
+	var local settings.Client
+	cmd := &cobra.Command{RunE: local.Asking(func(*cobra.Command, *client.Client) error { return nil })}
+	local.Add(cmd)
+
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	var said strings.Builder
+	exit.Run(interrupted, cmd, []string{"--credential-file", terminal.Name()}, nil, io.Discard, &said)
+
+	state, err := unix.IoctlGetTermios(int(terminal.Fd()), unix.TCGETS)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if state.Lflag&unix.ECHO == 0 || !strings.Contains(said.String(), "interrupted") {
+		t.Errorf("the command says %q, and leaves the terminal with the flags %#x", &said, state.Lflag)
 	}
 }
 
