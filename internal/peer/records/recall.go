@@ -35,3 +35,10 @@ func (c *Cluster) Recall(ctx context.Context, lock string, h Reader) (*memo.Memo
 	}
 	return m, nil
 }
+
+// Newest returns the memo of a lock that a list would show. It is no older than the last one that was
+// confirmed, but it may be a write that has failed.
+func (c *Cluster) Newest(ctx context.Context, lock string) (*memo.Memo, error) {
+	m, _, err := c.skim(only(lock)).memo(ctx)
+	return m, err
+}
