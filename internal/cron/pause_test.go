@@ -33,7 +33,7 @@ func TestEditKeepsAPause(t *testing.T) {
 				s.stop("a")
 				s.until(4, 10)
 				s.expect("other", "")
-				s.expectState(check, view.JobFailed, "the paused job shop/old: shop/new and shop/other. If one replaces it, pause that one. Then resume the old job")
+				s.expectState(check, view.JobFailed, "the paused job shop/old: shop/new and shop/other. If one replaces it, pause that one with --new. Then resume the old job")
 
 				s.pause("shop/new")
 				s.resume("shop/old")
@@ -91,6 +91,25 @@ func TestDeletedPausedJobStopsNoLaterLine(t *testing.T) {
 		s.write("a", atOne+"bill", atOne+"report")
 		s.until(1, 10)
 		s.expect("report", "1a")
+		s.expectState("shop/crontab-check", view.JobOK, "")
+	})
+}
+
+func TestPauseStopsOverlappingLine(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a b", "# conch: send --overlap", "* * * * * send", "# conch: sen --overlap", "* * * * * other")
+		s.start("a b")
+		s.until(1, 50)
+		s.pause("shop/send")
+		s.until(2, 30)
+		s.stop("a")
+		s.until(3, 30)
+		s.resume("shop/send")
+		s.until(4, 10)
+
+		s.expect("send", "1a 4b")
+		s.expect("other", "1a 2a 3b 4b")
+		s.expectLogged(2, "is skipped, because the job is paused")
 		s.expectState("shop/crontab-check", view.JobOK, "")
 	})
 }

@@ -47,7 +47,7 @@ func FindReplacement(f *crontab.File, list view.Jobs) *Replacement {
 
 // String says why the lines wait, and how to end that. It is short, because it has to fit into an alarm.
 func (r *Replacement) String() string {
-	return fmt.Sprintf("new lines wait for the paused job %s: %s. If one replaces it, pause that one. Then resume the old job", r.Paused, words.List(r.New))
+	return fmt.Sprintf("new lines wait for the paused job %s: %s. If one replaces it, pause that one with --new. Then resume the old job", r.Paused, words.List(r.New))
 }
 
 // IsNew reports whether a review would declare a job that may then run. Such a review has to wait while there

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/conchlock/conch/internal/jobs/memo"
+	"github.com/conchlock/conch/internal/jobs/period"
 	"github.com/conchlock/conch/internal/text/cronname"
 	"github.com/conchlock/conch/view"
 )
@@ -97,18 +97,44 @@ func TestLineOfACrontabIsAdvisedNoFlags(t *testing.T) {
 	}
 }
 
-func TestOtherTimeZoneData(t *testing.T) {
+func TestOtherTimeZoneDataSharesTheKey(t *testing.T) {
 	l := newLock(t)
-	for key, s := range map[string]memo.Start{
-		"2027-01-08T06:00+10:00/cron":             following(l.cron("0 6 * * *", "Asia/Tokyo")),
-		"2027-01-08T06:00:00+10:00/6h/Asia/Tokyo": following(l.every("6h", "Asia/Tokyo")),
+	for key, schedule := range map[string]period.Schedule{
+		"2027-01-08T06:00+10:00/cron":             l.cron("0 6 * * *", "Asia/Tokyo"),
+		"2027-01-08T06:00:00+10:00/6h/Asia/Tokyo": l.every("6h", "Asia/Tokyo"),
 	} {
-		l := newLock(t)
-		l.try(once(key, 0), hours(-4), 0)
-		if v := l.try(s, hours(-3), 0); !v.Runs() || !warns(v, "update tzdata") {
-			t.Errorf("after %s: %+v", key, v)
+		const succeeds, fails, dies = 0, 3, -1
+		for _, c := range []struct {
+			first, attempts int
+			runs            bool
+		}{{succeeds, 1, false}, {fails, 1, false}, {dies, 1, false}, {fails, 2, true}, {dies, 2, true}} {
+			l, start := newLock(t), following(schedule)
+			start.Attempts = c.attempts
+			l.try(start, hours(-27), succeeds) // It records the schedule.
+			l.try(once(key, c.attempts), hours(-4), c.first)
+
+			v := l.try(start, hours(-3), succeeds)
+			if v.Key != key || v.Runs() != c.runs || (v.Exhausted == "" && !warns(v, "update tzdata")) {
+				t.Errorf("after %s, %+v: %+v", key, c, v)
+			}
+			if v := l.try(start, hours(-2.9), succeeds); v.Runs() {
+				t.Errorf("after %s, %+v: a third start runs", key, c)
+			}
+			if v := l.try(start, hours(21), succeeds); !v.Runs() || warns(v, "tzdata") {
+				t.Errorf("after %s, %+v: the next day has %+v", key, c, v)
+			}
 		}
 	}
+}
+
+func TestOtherZoneIsNoOtherTimeZoneData(t *testing.T) {
+	l := newLock(t)
+	l.try(following(l.cron("0 6 * * *", "Australia/Brisbane")), hours(-4), 0)
+	if v := l.try(following(l.cron("0 6 * * *", "Asia/Tokyo")), hours(-3), 0); !v.Runs() || warns(v, "tzdata") {
+		t.Errorf("after a change of the zone: %+v", v)
+	}
+
+	l = newLock(t)
 	hourly, repeated := following(l.cron("0 * * * *", "Europe/Berlin")), time.Date(2027, 10, 31, 0, 0, 0, 0, time.UTC)
 	l.try(hourly, repeated, 0)
 	if v := l.try(hourly, repeated.Add(time.Hour), 0); !v.Runs() || v.Warnings != nil {
