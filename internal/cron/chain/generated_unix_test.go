@@ -62,12 +62,15 @@ func (g *generator) line() (line, reference string) {
 			line += g.oneOf(" && ", "&&")
 		}
 		if i != hiddenAt {
-			line += g.pipeline(inBackground)
+			line += g.pipeline(inBackground, i == pipelines-1)
 			continue
 		}
 
-		code := 1 + g.rng.IntN(125)
-		line += g.oneOf("", "emit | ") + fmt.Sprintf("quit %d%s | pass%s", code, g.redirection(), g.redirection())
+		code := 1
+		if g.oneIn(2) {
+			code += g.rng.IntN(125)
+		}
+		line += g.hidingPipeline(code, i == pipelines-1)
 		switch {
 		case !inBackground:
 			reference = fmt.Sprintf("%s && (exit %d)", line, code)
@@ -89,20 +92,36 @@ func (g *generator) line() (line, reference string) {
 	return line, reference
 }
 
+// hidingPipeline returns one that succeeds under a plain shell, although a command exits with the code.
+func (g *generator) hidingPipeline(code int, endsChain bool) string {
+	failing := fmt.Sprintf("quit %d %s", code, g.oneOf("", g.programName())) + g.redirection()
+	last := g.oneOf("pass", "pass", "time pass")
+	if endsChain && g.oneIn(2) {
+		last = "$BIN/grep 0 -v"
+	}
+	return g.oneOf("", "", "time ") + g.oneOf("", "emit | ") + failing + " | " + last + g.redirection()
+}
+
 // pipeline returns one that hides no failure.
-func (g *generator) pipeline(inBackground bool) string {
+func (g *generator) pipeline(inBackground, endsChain bool) string {
 	if g.oneIn(4) {
 		return g.oneOf(`cd "$WORK/sub"`, `cd "$WORK"`, "V="+g.word(), `export V="$V!"`, ">"+g.file(), g.command("emit"))
 	}
 
 	text := g.oneOf(g.command("emit"), g.command("pass"), g.command("inspect"), `<"$WORK/input" pass`, `printf '%s\n' `+g.word())
+	if g.oneIn(4) {
+		text = "time " + g.oneOf("emit ", "pass ") + g.word() + g.redirection()
+	}
 	for range g.rng.IntN(3) {
-		text += g.oneOf(" | ", "|") + g.command(g.oneOf("pass", "warn", "$BIN/grep 1"))
+		text += g.oneOf(" | ", "|") + g.command(g.oneOf("pass", "warn", "$BIN/grep 1", "$BIN/diff 1", "$BIN/cmp 1", "time pass"))
 	}
 
 	last := g.oneOf("pass", "warn", "inspect")
+	if endsChain && g.oneIn(4) {
+		last = "$BIN/grep 0 -v"
+	}
 	if !inBackground && g.oneIn(4) { // The plain line shows this failure, too.
-		last = g.oneOf("quit 7", "careful", "careful", "$BIN/grep 1")
+		last = g.oneOf("quit 7", "careful", "careful", "$BIN/grep 1", "$BIN/grep 1 -v", "$BIN/diff 1")
 	}
 	return text + g.oneOf(" | ", "|") + g.command(last)
 }
@@ -122,8 +141,14 @@ func (g *generator) command(program string) string {
 	return text + g.redirection()
 }
 
+// programName returns an argument that would have a special meaning as the first word of a command.
+func (g *generator) programName() string {
+	return g.oneOf("diff", "cmp", "/srv/diff", "ps", "/etc/ps/db.conf", "trap", "snmp-trap", "time")
+}
+
 func (g *generator) word() string {
 	return g.oneOf(
+		g.programName(),
 		"plain", "größer", "''", `'a | b && c'`, `"it's &"`, `a\ b`, `\;`, `'#'`, `a#b`, `"\""`, `"a\\"`, `')'`, "%", "~", "[i]nput",
 		"$V", `"$V"`, `"${V#i}"`, `"${UNSET:-a|b}"`, "$?", "$#", `"$*"`, `"$0"`, "$((1 | 2))",
 		`"$(emit "a b" | pass)"`, "`emit x | pass`", "\"`emit \\`emit\\``\"", `"$(quit 1 </dev/null; emit on)"`,

@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// mocks returns the only programs that the lines of these tests can call. No name but grep is that of an applet,
-// which BusyBox may prefer. So the lines call that one by its path.
+// mocks returns the only programs that the lines of these tests can call. BusyBox may prefer its own applet
+// to a program of the same name, so the lines call grep, diff and cmp by their paths. Any time will do.
 func mocks() map[string]string {
 	const pass = `while IFS= read -r line; do printf '> %s\n' "$line"; done; `
 	return map[string]string{
@@ -27,6 +27,9 @@ func mocks() map[string]string {
 		"inspect": pass + `unset _ SHLVL; export -p; umask; for n in 3 4 5 6 7 8 9; do (: >&$n) 2>/dev/null && echo open $n; done; :`,
 		"quit":    pass + `exit $1`,
 		"grep":    pass + `exit $1`,
+		"diff":    pass + `exit $1`,
+		"cmp":     pass + `exit $1`,
+		"time":    `[ "$1" != -p ] || shift; "$@"; code=$?; echo timed by the program >&2; exit $code`,
 		"under":   `"$@"`,
 		"first":   `read -r line; echo "$line"`,
 		"flood":   `while echo line; do :; done`,
@@ -99,7 +102,7 @@ func (sh shell) run(script Script) outcome {
 	defer cancel()
 	var output, errors bytes.Buffer
 	cmd := exec.CommandContext(ctx, sh.path, "-c", script.Command)
-	cmd.Env = append([]string{"PATH=" + sh.bin, "BIN=" + sh.bin, "WORK=" + sh.work, "HOME=" + sh.work, "V=inherited"}, script.Env...)
+	cmd.Env = append([]string{"PATH=" + sh.bin, "BIN=" + sh.bin, "WORK=" + sh.work, "HOME=" + sh.work, "V=inherited", "TIMEFORMAT=timed by bash"}, script.Env...)
 	cmd.Dir, cmd.ExtraFiles, cmd.WaitDelay = sh.work, []*os.File{inherited}, time.Minute
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader("from the caller\n"), &output, &errors
 	must(sh.t, cmd.Start())
@@ -141,6 +144,29 @@ func TestExitCodes(t *testing.T) {
 			"quit 3 &>log":                         3,
 			"{ quit 3 || true; } | pass":           0,
 
+			// Only the first word says that a command compares, lists processes or sets a trap.
+			"quit 1 diff | pass >new && emit >replaced":      1,
+			"quit 1 /srv/cmp | pass >new && emit >replaced":  1,
+			"quit 3 ps | pass >new && emit >replaced":        3,
+			"quit 3 snmp-trap | pass >new && emit >replaced": 3,
+			"under $BIN/diff 1 | pass":                       1,
+			"{ under $BIN/diff 1 || true; } | pass":          0,
+			"$BIN/diff 1 | pass":                             0,
+			`V=1 "$BIN/cmp" 1 | pass`:                        0,
+			"$BIN/diff 2 | pass":                             2,
+
+			// A final filter hides no failure, and its own exit code still counts.
+			"quit 3 2>&1 | $BIN/grep 0 -v":  3,
+			"emit | $BIN/grep 1 -v":         1,
+			"quit 3 | $BIN/grep 0 -v -q":    0,
+			"quit 3 | $BIN/grep 0 -v && : ": 0,
+
+			"time quit 3 | pass >new && emit >replaced": 3,
+			"time -p quit 3 | pass":                     3,
+			"quit 3 | time pass":                        3,
+			"time emit && quit 3 | pass":                3,
+			"time quit 3 &":                             3,
+
 			// A reader may leave early, and only its writers are excused.
 			"flood | first":                         0,
 			"set -e; flood | pass | first":          0,
@@ -157,6 +183,19 @@ func TestExitCodes(t *testing.T) {
 			if got.code != want || strings.Contains(got.files, "replaced") {
 				t.Errorf("%s: got %+v, want exit code %d", line, got, want)
 			}
+		}
+	})
+}
+
+// The last command prints its warning when its input has ended, so the times follow it only if they cover it.
+func TestBashTimesTheWholePipeline(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh shell) {
+		if filepath.Base(sh.path) != "bash" {
+			t.Skip("only a shell that is called bash is known to have the keyword")
+		}
+		script := sh.rewrite("exec 2>&1; time emit | warn && emit next")
+		if got := sh.run(script); !script.IsRewritten() || !strings.Contains(got.output, "warning\ntimed by bash\n[next]") {
+			t.Errorf("got %+v", got)
 		}
 	})
 }
