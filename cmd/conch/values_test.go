@@ -119,6 +119,24 @@ func TestOwnerSwallowsNoFlag(t *testing.T) {
 	}
 }
 
+func TestSwallowedFlagIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, next := range []string{"--every=day", "--try", "--timeout", "-n", "-xn", "-sw", "-xw10m", "--"} {
+		conchtest.Refuses(t, rootCommand(), "lock x --addr unix:nowhere --label "+next+" -- true", exit.Misused, "write --label="+next)
+		if value, stderr := parse(t, []string{"lock"}, "label", "--label="+next); value != next || stderr != "" {
+			t.Errorf("--label=%s is %q: %s", next, value, stderr)
+		}
+	}
+	for _, text := range []string{"-", "-1", "-ws", "-n5", "-nightly", "--try harder", "--unknown"} {
+		if value, stderr := parse(t, []string{"lock"}, "label", "--label", text); value != text || stderr != "" {
+			t.Errorf("--label %s is %q: %s", text, value, stderr)
+		}
+	}
+
+	// The form with = works for the flags of a job, too.
+	conchtest.Refuses(t, rootCommand(), "hold x --addr unix:nowhere --once=--try --program=--try", exit.NoPeer, "no peer")
+}
+
 func TestNoFlagSwallowsDryRun(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{"voters remove c --reason", "voters ttl 20s --by", "prune old/ --notes --reason"} {
@@ -145,7 +163,6 @@ func TestDoubtfulValues(t *testing.T) {
 		{"dir", "$HOME/x", "$HOME/x", "--dir $HOME/x is taken literally"},
 		{"once", "~/new", "~/new", ""},
 		{"slots", "007", "7", ""},
-		{"label", "--try", "--try", "--label has taken --try as its value"},
 	} {
 		value, stderr := parse(t, []string{"lock"}, tt.flag, "--addr=unix:x", "--"+tt.flag, tt.text)
 		if value != tt.value || !strings.Contains(stderr, tt.warning) || (stderr == "") != (tt.warning == "") {

@@ -37,7 +37,7 @@ func TestHabits(t *testing.T) {
 		{[]string{"-w", "1ns", "job", "--once", "k", "--", "echo", "run"}, 0, "run\n", ""},
 		{[]string{"-s", "-x", "x", "-c", "true"}, exit.Misused, "", "--exclusive and --shared contradict each other"},
 		{[]string{"x", "-c", "echo", "two"}, exit.Misused, "", "conch lock x -c -- echo two"},
-		{[]string{"x", "--and", "db,cache", "--", "true"}, 0, "", "for several locks, write --and db --and cache"},
+		{[]string{"x", "--and", "db,cache", "--", "true"}, exit.Misused, "", "for several locks, write --and db --and cache"},
 		{[]string{"x", "-c", "echo 4811 | " + self + " note set x - && " + self + " note get x"}, 0, "4811\n", ""},
 	} {
 		p := conchtest.StartLock(t, addr, tt.args...)

@@ -16,7 +16,7 @@ import (
 
 func TestFailedJobSaysWhy(t *testing.T) {
 	t.Parallel()
-	const fail = " --attempts 3 --label web2 -c -- echo data; echo no paper >&2; exit 3"
+	const fail = " --attempts 3 --label web2 -c -- echo\tdata;echo\tno\tpaper>&2;exit\t3"
 	follow(t,
 		step{"lock x --once 1" + fail, 3, "data", "no paper"},
 		step{"jobs --check", exit.False, "failed", "(exit code 3)"},
@@ -24,7 +24,7 @@ func TestFailedJobSaysWhy(t *testing.T) {
 		step{"jobs --check", exit.False, "failed", `(exit code 3: the command said "no paper")`},
 		step{"jobs x --runs", exit.OK, "on web2, ends with:\n  | no paper\n", ""},
 		step{"jobs x --runs --json", exit.OK, `"output": "no paper"`, ""},
-		step{"lock x --once 1 --attempts 3 --keep-output -c -- echo no paper >/dev/null; exit 3", 3, "", ""},
+		step{"lock x --once 1 --attempts 3 --keep-output -c -- echo\tno\tpaper>/dev/null;exit\t3", 3, "", ""},
 		step{"jobs --check", exit.False, "failed", "its output was redirected"},
 	)
 }

@@ -79,7 +79,8 @@ func TestHealthMonitor(t *testing.T) {
 func TestHealthFlags(t *testing.T) {
 	for _, c := range []struct{ flags, want string }{
 		{"--health-cmd=", "needs a command"},
-		{"--health-cmd --shell", "needs a command"},
+		{"--health-cmd --shell", "has taken --shell"},
+		{"--health-cmd -f", "needs a command"},
 		{"--health-cmd curl localhost", "whole check in quotes"},
 		{"--health-interval 5s", "need a check"},
 		{"--health-start-period 5s", "need a check"},

@@ -37,12 +37,12 @@ func TestLockExitCodes(t *testing.T) {
 		out, err string
 	}{
 		{"x -- sh -c exit", 0, "", ""},
-		{"x --shell -- echo one; exit 3", 3, "one\n", ""},
+		{"x --shell -- echo\tone;\texit\t3", 3, "one\n", ""},
 		{"x -- sh -c kill\t-9\t$$", 137, "", ""},
 		{"x -- nonesuch", 127, "", "nonesuch: not found in $PATH"},
 		{"x -- /", 126, "", "is a directory"},
 		{"x -- /nowhere/at/all", 127, "", "not found"},
-		{"x --shell -- [ $CONCH_LOCK = x ] && [ $CONCH_TOKEN -gt 0 ]", 0, "", ""},
+		{"x --shell -- [\t$CONCH_LOCK\t=\tx\t]\t&&\t[\t$CONCH_TOKEN\t-gt\t0\t]", 0, "", ""},
 		{"x -- " + self + " lock y -- sh -c echo\t$CONCH_LOCK", 0, "y\n", ""},
 		{"cafe\u0301 -- sh -c echo\t$CONCH_LOCK", 0, "caf\u00e9\n", ""}, // as macOS spells it, and as others do
 		{"cafe\u0301 -- " + self + " lock caf\u00e9 -- true", exit.NotAcquired, "", "it would wait for itself"},
@@ -67,6 +67,8 @@ func TestLockExitCodes(t *testing.T) {
 		{"-- true\t&&\ttrue", exit.Misused, "", "as in: conch lock NAME -c 'true && true'\n"},
 		{"-c true\t&&\ttrue", exit.Misused, "", "as in: conch lock NAME -c 'true && true'\n"},
 		{"-c -- cd /", exit.Misused, "", "as in: conch lock NAME -c -- cd /\n"},
+		{"-c -- rm a\tb", exit.Misused, "", "as in: conch lock NAME -c 'CMD ARGS'\n"},
+		{"x -c -- MODE=full echo müller 50% a@b:/c,d", 0, "müller 50% a@b:/c,d\n", ""},
 		{"my\tlock", exit.Misused, "", "as in: conch lock 'my lock' -- CMD ARGS\n"},
 		{"200", exit.Misused, "", "use conch hold NAME"},
 		{"-x -w 10 9", exit.Misused, "", "use conch hold NAME"},
@@ -79,7 +81,7 @@ func TestLockExitCodes(t *testing.T) {
 		{"x --wait -1s -- true", exit.Misused, "", "--wait -1s: it cannot be negative"},
 		{"x --wait 1s --try -- true", exit.Misused, "", "--try and --wait contradict each other"},
 		{"x --code-lost 256 -- true", exit.Misused, "", "an exit code must be from 0 to 255"},
-		{"x --label of\xff\na\x1bfile --shell -- " + self + " locks | grep -o of.*", 0, "of? a file on " + label.Host() + "\n", ""},
+		{"x --label of\xff\na\x1bfile --shell -- " + self + "\tlocks\t|\tgrep\t-o\tof.*", 0, "of? a file on " + label.Host() + "\n", ""},
 		{"x --label " + strings.Repeat("x", 201) + " -- true", exit.Misused, "", "--label"},
 		{"x --kill-after -1s -- true", exit.Misused, "", "--kill-after -1s"},
 		{"x --addr unix:/nowhere -- true", exit.NoPeer, "", "no peer answers at unix:/nowhere: start one with conch peer"},
@@ -144,7 +146,7 @@ func TestLockLabel(t *testing.T) {
 		want string // the end of the label
 	}{
 		{[]string{"--", "/bin/sh", "-c", script, "dump", "--password=hunter2"}, ", /bin/sh)"},
-		{[]string{"--shell", "--", "PASSWORD=hunter2", script}, ", /bin/sh)"},
+		{[]string{"--shell", "--", "PASSWORD=hunter2 " + script}, ", /bin/sh)"},
 		{[]string{"--label", "the nightly job", "--", "/bin/sh", "-c", script}, "the nightly job"},
 	} {
 		r := child.Start(t, exec.Command(os.Args[0], append([]string{"lock", "x"}, tt.args...)...), "CONCH_ADDR="+addr, "SHELL=/bin/sh")
