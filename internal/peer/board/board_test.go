@@ -182,7 +182,7 @@ func waits(lock string, stamp algo.Time, labels ...string) lockview.LockState {
 // look starts a board for a, and has it look once.
 func look(t *testing.T, all map[algo.PeerName]*fake, lock string) view.View {
 	t.Helper()
-	b := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
+	b := New("a", all["a"], carrier{all["a"]}, enoughAnswer, addNothing)
 	defer b.Close()
 	v, err := b.Look(t.Context(), lock)
 	if err != nil {
@@ -234,7 +234,7 @@ func TestSilentHolder(t *testing.T) {
 		all := fakes("a", "b", "c")
 		all["b"].say(held("x", 5, 3*time.Second))
 		all["c"].say(lockview.LockState{Name: "x", LentTo: "b", LentFor: 4 * time.Second}, waits("y", 1, "c1"))
-		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer, addNothing)
 		defer board.Close()
 		views := make(chan view.View, 100)
 		go board.Watch(t.Context(), "x", func(v view.View) error {
@@ -276,7 +276,7 @@ func TestDeadConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a", "b")
 		all["b"].say(held("x", 5, time.Hour))
-		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer, addNothing)
 		defer board.Close()
 		var last view.View
 		go board.Watch(t.Context(), "x", func(v view.View) error {
@@ -332,7 +332,7 @@ func TestTimePasses(t *testing.T) {
 		all := fakes("a", "b", "c")
 		all["b"].say(held("x", 5, 3*time.Second))
 		all["c"].say(lockview.LockState{Name: "x", LentTo: "b", LentFor: 4 * time.Second})
-		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer, addNothing)
 		defer board.Close()
 		var views []string
 		go board.Watch(t.Context(), "x", func(v view.View) error {
@@ -391,7 +391,7 @@ func TestFirstView(t *testing.T) {
 func TestPushed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a", "b")
-		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer, addNothing)
 		ctx, cancel := context.WithCancel(t.Context())
 		counts := make([]int, 3)
 		var looks sync.WaitGroup
@@ -438,3 +438,5 @@ func TestPushed(t *testing.T) {
 
 // enoughAnswer takes the peers that answer for a majority.
 func enoughAnswer([]view.Silent) string { return "" }
+
+func addNothing(*view.View) {}

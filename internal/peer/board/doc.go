@@ -9,7 +9,7 @@
 //   - A report is what one peer knows about one lock, or about all locks if the name is empty.
 //   - A view is the merged reports of all peers, as one peer has them at one moment.
 //   - A watch collects the reports about one name, for as long as somebody looks. All callers for
-//     that name share the watch.
+//     that name share the watch. Those that call [Board.Watch] are its watchers, and share its views, too.
 //   - A peer is silent if its link is down, or if it has failed to report. Its last report is kept,
 //     because its holder may still be inside.
 //   - A guest is a peer without a vote. Guests have no links to most other guests, so a guest asks
@@ -38,9 +38,12 @@
 //  4. Of two reports of an exclusive holder, the one with the larger token counts. Of two memos, the
 //     newer one counts.
 //  5. A demand reaches a hold by its token, so it cannot hit a later hold by mistake.
-//  6. Reports and views are paced, so that watching cannot keep a peer from serving its locks.
+//  6. Reports and views are paced, so that watching cannot keep a peer from serving its locks. No pause
+//     is longer than two seconds.
 //  7. A peer that is no longer a member gets no reports, even if its certificate is still valid.
 //  8. A watch does not drop a holder that may be moving, and does not keep it beyond its lease.
+//  9. A view is made once for all watchers. Each gets its own copy, from which its caller removes what
+//     the client may not see.
 //
 // # Concurrency
 //
@@ -52,6 +55,7 @@
 //
 // Read [Board.Watch] in board.go, then watch.go for how reports arrive, and merge.go for how they
 // become a view. The files lapsing.go and reserved.go add leases without a holder, and reservations.
-// For a watch, moving.go keeps moving holders, and changes.go decides which views are told.
+// For a watch, shared.go makes the views, moving.go keeps moving holders in them, and changes.go
+// decides which of them are told.
 // The peer that is asked runs [FollowFor]. Demands begin at [Board.Steer].
 package board

@@ -19,7 +19,7 @@ import (
 func TestSteer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a", "b")
-		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer, addNothing)
 		defer board.Close()
 		want := node.Demand{By: "me", Reason: "because", End: true}
 		if _, err := board.Steer(t.Context(), "x", want); err != fault.ErrNotHeld {
@@ -59,7 +59,7 @@ func TestSteer(t *testing.T) {
 func TestManyWatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a")
-		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer, addNothing)
 		defer board.Close()
 		var looks sync.WaitGroup
 		defer looks.Wait()
@@ -92,7 +92,7 @@ func TestManyWatches(t *testing.T) {
 func TestSteerUnlisted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := fakes("a", "b", "c")
-		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer)
+		board := New("a", all["a"], carrier{all["a"]}, enoughAnswer, addNothing)
 		defer board.Close()
 		go func() { _ = board.Watch(t.Context(), "x", func(view.View) error { return nil }) }()
 		synctest.Wait()
