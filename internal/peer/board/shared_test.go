@@ -195,7 +195,7 @@ func BenchmarkWatchers(b *testing.B) {
 				began := time.Now()
 				w.peer.say(state)
 				told.Wait()
-				took = append(took, time.Since(began))
+				took = append(took, time.Since(began)-pace) // Follow pauses before it reports.
 			}
 
 			slices.Sort(took)
