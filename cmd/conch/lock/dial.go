@@ -67,7 +67,7 @@ func (o *lockOptions) patience() time.Duration {
 		return peerStartTime
 	case o.wait > 0 || o.try || !o.once.isJob():
 		return o.wait
-	case o.input != nil && o.input.closed.Err() != nil: // The run would only use up an attempt.
+	case o.input != nil && o.input.closed.Err() != nil: // The program may be gone.
 		return min(orphanTime, o.reserve.lease)
 	}
 	return reservation.Patience(o.reserve.lease)

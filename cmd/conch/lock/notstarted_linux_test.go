@@ -21,7 +21,7 @@ func TestUnstartedWorkUsesNoAttempt(t *testing.T) {
 	conchtest.EachKind(t, func(t *testing.T, at conchtest.Peer) {
 		at.Lock("x", "--once", "k", "--attempts", "1", "--", script).Exits(126)
 		conchtest.Start(t, at.Addr, "jobs", "--check").Exits(exit.False)
-		args := append([]string{"-c", `echo | "$0" hold "$@" >/dev/full`, os.Args[0], "--addr", at.Addr}, at.Args("x", "--once", "k")...)
+		args := append([]string{"-c", `echo done | "$0" hold "$@" >/dev/full`, os.Args[0], "--addr", at.Addr}, at.Args("x", "--once", "k")...)
 		if said, _ := exec.Command("sh", args...).CombinedOutput(); !bytes.Contains(said, []byte("its token cannot be printed")) {
 			t.Errorf("conch hold says: %s", said)
 		}
