@@ -229,6 +229,20 @@ func TestRunners(t *testing.T) {
 	o.fits("runners")
 }
 
+// A run that has not begun in time is shown as late, and can be found by that word.
+func TestLateJob(t *testing.T) {
+	t.Parallel()
+	o := restored(t, "-late", "newsletter")
+	o.says("#states", "1 late")
+	o.wait(`/^late\s*by \d+m/.test(document.querySelector('[data-job="audit"]').closest("tr").querySelector(".badge.warn").parentElement.innerText)`)
+	o.fits("late")
+	o.click(`[data-filter="is:late"]`)
+	o.lists("jobs", "audit")
+
+	o.click("[data-job=audit]")
+	o.says("#job .advice", "audit is late: it was due ")
+}
+
 // The page lists the lines of a crontab before they run, and its command for a rerun works with an odd path.
 func TestCrontab(t *testing.T) {
 	t.Parallel()

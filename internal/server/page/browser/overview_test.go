@@ -176,10 +176,11 @@ func TestReservation(t *testing.T) {
 	o.says("#locks", "the migration on "+thisMachine(t)+" through peer web2")
 	o.says("#locks", "release 17")
 	o.hold("web2", "lock", "import", "the importer", "--once", "today", "--lease", "5m")
-	o.shell("echo failed | conch hold billing --once today --attempts 2; conch acquire billing --for 1h --owner maintenance")
+	o.shell("mkfifo input; conch hold billing --once today --attempts 2 <input | { read -r acquired; } 3>input")
+	o.shell("conch acquire billing --for 1h --owner maintenance")
 	o.says("#jobs", "To run it again, start the job's program directly.")
 	o.says("#jobs", "Its lock is reserved by maintenance")
-	o.says("#jobs", "conch unlock billing --force --token ")
+	o.says("#jobs", "conch why billing")
 	o.picture("reservation.png")
 }
 

@@ -20,6 +20,7 @@ type Digest struct {
 	Pause      string    `json:"pause,omitempty"` // by whom, for how long and why
 	Next       time.Time `json:"next,omitzero"`
 	FailureEnd time.Time `json:"failure_end,omitzero"` // zero if only the start is known
+	LateSince  time.Time `json:"late_since,omitzero"`  // the scheduled time of a run that is late
 	NoRun      bool      `json:"no_run,omitempty"`     // The record has no run.
 	Headline   string    `json:"headline,omitempty"`   // only if a run gives no sign of life
 	Zone       string    `json:"zone,omitempty"`       // of the job's line in its crontab, as in the IANA database
@@ -37,6 +38,9 @@ func digest(j view.Job, crontabs runners.Crontabs, may *rights.Rights, now time.
 	}
 	if local := j.In(now); local.Location() != now.Location() {
 		now, d.Zone = local, local.Location().String()
+	}
+	if delay := j.LateBy(now); delay > 0 {
+		d.LateSince = now.Add(-delay)
 	}
 	if j.Unknown != nil {
 		d.Headline = j.Headline(now)

@@ -124,7 +124,7 @@ export class Overview {
     const words = wordsOf(this.filter.value);
     const pending = live.outage ? "Not known." : "Loading";
 
-    patch(get("#states"), h("p", { id: "states" }, ...stateFilters(live.jobs?.jobs ?? [], words)));
+    patch(get("#states"), h("p", { id: "states" }, ...stateFilters(live.jobs?.jobs ?? [], words, live)));
     patch(get("#crontabs"), h("div", { id: "crontabs", class: "dim" }, ...(live.jobs?.crontabs ?? []).map((text: string): Node => h("p", {}, text))));
     get("#jobs").classList.toggle("old", live.jobs !== undefined && live.jobsDoubt !== "");
     this.jobs.show(jobRows(live, words.length > 0), words, live.jobs || live.jobsDoubt ? aboutJobs(live) : pending);

@@ -33,6 +33,7 @@ func main() {
 	n := flag.Int("jobs", 8, "number of jobs, at least 8")
 	crontab := flag.String("crontab", "", "make the jobs the lines of a crontab with this `name`")
 	tenants := flag.String("tenants", "tenant-%03d/export", "`format` of the names of the jobs after the eighth")
+	late := flag.Bool("late", false, "add the job audit, whose run was due five minutes ago")
 	flag.Parse()
 	// Every run is over by now, and no other is due during a test.
 	daily := func(ago time.Duration) string { return fmt.Sprintf("0 %d * * *", time.Now().UTC().Add(-ago).Hour()) }
@@ -53,6 +54,10 @@ func main() {
 			story = "sff"
 		}
 		jobs = append(jobs, job{name: fmt.Sprintf(*tenants, i), cron: daily(2 * time.Hour), took: time.Minute, story: story})
+	}
+	if *late {
+		due := time.Now().UTC().Add(-5 * time.Minute)
+		jobs = append(jobs, job{name: "audit", cron: due.Format("4 15 * * *"), took: time.Minute, story: "ss-"})
 	}
 	if *crontab != "" {
 		jobs = asLines(jobs, *crontab)
