@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
@@ -75,5 +76,38 @@ func TestHistoryTellsWhyACommandEnded(t *testing.T) {
 	row := regexp.MustCompile(`(?m)^done +\d\d-\d\d [\d:.]+ +[\d:. -]+ lock +\d+ +a +.* released$`)
 	if !row.MatchString(out) || strings.Contains(out, "lead-failures") {
 		t.Errorf("conch history prints\n%s", out)
+	}
+}
+
+func TestHistoryAnswersAnOperator(t *testing.T) {
+	t.Parallel()
+	_, addr := conchtest.Alone(t)
+	conchtest.Start(t, addr, "lock", "orders/1", "--", "true").Exits(0)
+	conchtest.Start(t, addr, "lock", "orders/10", "--", "false").Exits(1)
+	conchtest.Start(t, addr, "lock", "ordersx", "--", "true").Exits(0)
+	var holds []view.Hold
+	conchtest.Wait(t, "the end of the last hold", func() bool {
+		holds = pastHolds(t, addr, "*").Holds
+		return len(holds) == 3 && holds[2].Outcome == view.OutcomeReleased
+	})
+	before, last := holds[0].Start.Add(-time.Second).Format(time.RFC3339), holds[2].Start.Format(time.RFC3339)
+
+	for question, want := range map[string]struct{ locks, text string }{
+		"orders/":                   {locks: "orders/1 orders/10"},
+		"orders/*":                  {locks: "orders/1 orders/10"},
+		"orders*":                   {locks: "orders/1 orders/10 ordersx"},
+		"orders/1":                  {locks: "orders/1"},
+		"orders":                    {text: "ask for 'orders*'"},
+		"orders/ --failed":          {locks: "orders/10", text: jobsNote},
+		"ordersx --failed":          {text: "No recorded hold matches --failed."},
+		"stock/ --failed":           {text: jobsNote},
+		"orders* --until " + last:   {locks: "orders/1 orders/10 ordersx"},
+		"orders* --until " + before: {text: "No hold is recorded from "},
+	} {
+		code, out, errs := runConch(t, append(strings.Fields("history "+question), "--addr", addr)...)
+		locks := strings.Join(regexp.MustCompile(`(?m)^orders\S*`).FindAllString(out, -1), " ")
+		if code != exit.OK || locks != want.locks || !strings.Contains(out, want.text) {
+			t.Errorf("conch history %s exits with %d, and prints\n%s%s", question, code, out, errs)
+		}
 	}
 }

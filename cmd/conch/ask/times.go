@@ -93,8 +93,8 @@ func latestAt(days []time.Time, clock, now time.Time) (time.Time, error) {
 		case len(found) == 1 || found[1].After(now):
 			return found[0], nil
 		default:
-			return time.Time{}, fmt.Errorf("has occurred twice, because the clocks were set back: add %s for the first time, or %s for the second",
-				found[0].Format("-07:00 (MST)"), found[1].Format("-07:00 (MST)"))
+			return time.Time{}, fmt.Errorf("has occurred twice, because the clocks were set back: add %s for the first time (%s), or %s for the second (%s)",
+				found[0].Format("-07:00"), found[0].Format("MST"), found[1].Format("-07:00"), found[1].Format("MST"))
 		}
 	}
 	return time.Time{}, problem

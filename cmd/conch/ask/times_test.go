@@ -68,7 +68,7 @@ func TestTimeNamesAMinuteOrASecond(t *testing.T) {
 func TestUnclearTimeIsRefused(t *testing.T) {
 	now := time.Date(2026, 10, 25, 9, 30, 0, 0, loadZone(t, "Europe/Berlin"))
 	for text, want := range map[string]string{
-		"02:30":                   "add +02:00 (CEST) for the first time, or +01:00 (CET) for the second",
+		"02:30":                   "add +02:00 for the first time (CEST), or +01:00 for the second (CET)",
 		"10-25 02:30:15.1":        "has occurred twice",
 		"2026-03-29 02:30":        "was skipped",
 		"03:00 IST":               "replace that name by +01:00 or +02:00 or +05:30",
