@@ -181,3 +181,42 @@ func (s *site) forgetRuns(ctx context.Context, rng *rand.Rand) (seen int) {
 	}
 	return seen
 }
+
+func TestRenamedLineRepeatsNoRunWhenItsGroupIsMerged(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", yearly, "# conch: old", atOne+"backup")
+		s.start("a")
+		end := s.deployment(holdkind.Plain)
+		s.until(2, 10)
+
+		// The last of these edits fills the note, so the renamed line joins the oldest group.
+		lines := []string{yearly, "# conch: backup", atOne + "backup"}
+		s.write("a", lines...)
+		for i := range 7 {
+			s.until(3+i, 10)
+			lines = append(lines, fmt.Sprint("0 0 2 1 * more", i))
+			s.write("a", lines...)
+		}
+
+		s.until(11, 10)
+		end()
+		s.until(12, 10)
+		s.expect("backup", "1a")
+	})
+}
+
+func TestCheckDoesNotReportALineThatIsAboutToRun(t *testing.T) {
+	onSite(t, func(s *site) {
+		s.write("a", yearly)
+		s.start("a")
+		s.until(0, 30)
+		s.stop("a")
+		s.write("a", yearly, "# conch: backup --grace 2m", atOne+"backup")
+		s.until(5, 10)
+
+		s.start("a")
+		s.until(5, 40)
+		s.expect("backup", "1a")
+		s.expectState("shop/crontab-check", view.JobOK, "")
+	})
+}

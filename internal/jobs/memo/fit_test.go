@@ -127,6 +127,35 @@ func TestOtherTimeZoneDataSharesTheKey(t *testing.T) {
 	}
 }
 
+func TestRunByOtherTimeZoneDataCountsForItsTime(t *testing.T) {
+	l := newLock(t)
+	for _, c := range []struct {
+		schedule period.Schedule
+		previous float64  // the hour of the last time before the keys
+		keys     []string // of the runs of a machine whose clock shows one hour more, up to 06:00
+	}{
+		{l.cron("0 6 * * *", "Asia/Tokyo"), -27, []string{"2027-01-08T06:00+10:00/cron"}},
+		{l.cron("0 5,6 * * *", "Asia/Tokyo"), -27, []string{"2027-01-08T05:00+10:00/cron", "2027-01-08T06:00+10:00/cron"}},
+		{l.every("6h", "Asia/Tokyo"), -9, []string{"2027-01-08T06:00:00+10:00/6h/Asia/Tokyo"}},
+	} {
+		l, start := newLock(t), following(c.schedule)
+		l.try(start, hours(c.previous), 0)
+		for i, key := range c.keys {
+			l.try(once(key, 1), hours(float64(i-len(c.keys)-3)), 0)
+		}
+
+		if v := l.try(start, hours(-3), 0); v.Runs() {
+			t.Errorf("%s runs again at 06:00", c.schedule)
+		}
+		if j := l.job(hours(4)); j.Overdue || j.Missed != 0 {
+			t.Errorf("%s after its runs: %+v", c.schedule, j)
+		}
+		if j := l.job(hours(48)); !j.Overdue {
+			t.Errorf("%s after two days without a run: %+v", c.schedule, j)
+		}
+	}
+}
+
 func TestOtherZoneIsNoOtherTimeZoneData(t *testing.T) {
 	l := newLock(t)
 	l.try(following(l.cron("0 6 * * *", "Australia/Brisbane")), hours(-4), 0)
