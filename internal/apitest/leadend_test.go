@@ -62,3 +62,40 @@ func TestHistoryKnowsWhetherALeadersFunctionFailed(t *testing.T) {
 		}
 	})
 }
+
+// Otherwise each death of a replica that polls would begin a new round, and one deployment would raise an alarm.
+func TestPollingLeaderIsACandidateFromItsStart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := conchtest.New(t, 3)
+		remote := cluster.Client("a")
+		for lock, locks := range map[string]conch.Locks{"peer": cluster.Peer("b"), "client": remote} {
+			old, err := cluster.Peer("c").Mutex(lock).Lock(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			for range 10 {
+				if _, err := locks.Mutex(lock).TryLock(t.Context(), conch.AsLeader()); !errors.Is(err, conch.ErrTaken) {
+					t.Fatalf("%s: a poll returns %v", lock, err)
+				}
+				synctest.Sleep(2 * time.Second)
+			}
+			if err := old.Unlock(); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Sleep(time.Second)
+
+			lead, err := locks.Mutex(lock).TryLock(t.Context(), conch.AsLeader())
+			if err != nil || lead.Unlock() != nil {
+				t.Fatalf("%s: %v", lock, err)
+			}
+			past, err := remote.Holds(t.Context(), view.HoldsQuery{Lock: lock, Leaders: true})
+			if err != nil || len(past.Holds) != 1 {
+				t.Fatalf("%s: %+v, %v", lock, past, err)
+			}
+			if h := past.Holds[0]; h.Asked.IsZero() || h.Start.Sub(h.Asked) < 20*time.Second {
+				t.Errorf("%s: the lead has begun at %v, and its candidacy at %v", lock, h.Start, h.Asked)
+			}
+		}
+	})
+}

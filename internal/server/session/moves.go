@@ -8,6 +8,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/text/leadend"
 )
 
 var errReleased = fault.Errorf(fault.ErrLost, "this session has released the hold")
@@ -78,7 +79,7 @@ func (s *Session) supersede(r *request) bool {
 
 // These are the reasons to let a hold go, for the trace.
 const (
-	reasonStop    = "its peer is stopping"
+	reasonStop    = leadend.PeerStopping
 	reasonSilence = "its program is silent"
 )
 

@@ -90,7 +90,7 @@ type Options struct {
 // Open begins a session.
 func (t *Table) Open(o Options) (*Session, error) {
 	s := &Session{
-		table: t, id: t.run + "-" + rand.Text() + "." + t.cfg.Peer, client: o,
+		table: t, id: t.run + "-" + rand.Text() + "." + t.cfg.Peer, client: o, opened: time.Now(),
 		requests: make(map[string]*request), news: make(chan struct{}, 1), fresh: make(chan struct{}, 1), probed: make(chan struct{}, 1),
 	}
 	s.onNews = s.notify

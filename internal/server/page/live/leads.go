@@ -36,8 +36,8 @@ func (r *leadsReader) see(v *view.View) {
 	}
 }
 
-// askLeads reads the history if that is due. Its time counts as that of an answer only if no peer has kept it
-// waiting.
+// askLeads reads the history if that is due. It reports no answer while a peer is silent, so that poll does
+// not back off.
 func (f *follower) askLeads(ctx context.Context) (change, bool) {
 	changed := f.leads.changed.Swap(false)
 	if !changed && time.Since(f.leads.read) < leadsRest {
