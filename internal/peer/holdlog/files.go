@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/conchlock/conch/internal/sys/outfile"
 )
@@ -22,6 +23,21 @@ const (
 
 // allFiles returns the names of the files.
 func allFiles() []string { return []string{File + older, File, routineFile + older, routineFile} }
+
+func isRoutine(name string) bool { return strings.HasPrefix(name, routineFile) }
+
+// readAll returns the contents of the files, by name.
+func readAll(from Files) (map[string][]byte, error) {
+	texts := make(map[string][]byte)
+	for _, name := range allFiles() {
+		text, err := from.Read(name)
+		if err != nil {
+			return nil, err
+		}
+		texts[name] = text
+	}
+	return texts, nil
+}
 
 // Files is where a log is kept. A Log makes one call at a time.
 type Files interface {
