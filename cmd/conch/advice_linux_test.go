@@ -75,6 +75,9 @@ func followAdvice(m *machine, kind holdkind.Kind, source string, alive bool) {
 // endHold runs the first command that a source offers, and goes on as its output says.
 func endHold(m *machine, kind holdkind.Kind, source string, holder *child.Process, alive bool) {
 	first := m.offers(source)[0]
+	if first == "conch why report" { // A job's advice does not end a reservation whose owner has just been seen.
+		first = m.offers(first)[0]
+	}
 	if !alive && kind == holdkind.Lease { // Nobody would hear of a forced unlock, so one command has to do.
 		m.says(0, first, "The lock is free")
 		endsNoLaterHold(m, first)
