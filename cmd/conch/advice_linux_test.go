@@ -153,7 +153,7 @@ func TestAdviceOfOtherCommands(t *testing.T) {
 	m.peer("init --local")
 	m.says(0, "conch acquire x --for 1h; conch unlock x --force --now --reason test", "warning: the owner took or renewed", "The lock is free")
 
-	for i, line := range []string{"! conch ask %s", "! conch jobs pause %s --wait 2s"} {
+	for i, line := range []string{"! conch ask %s", "! conch jobs pause %s --new --wait 2s"} {
 		name := fmt.Sprint("reserved", i)
 		m.run(0, "conch acquire --for 1h "+name)
 		m.says(0, m.offers(fmt.Sprintf(line, name))[0], "ending the reservation")

@@ -125,7 +125,7 @@ func TestReservationsInALocalCluster(t *testing.T) {
 	m.says(0, advice+"; conch lock x --try -- true", "The lock is free.")
 
 	m.run(0, "conch acquire --for 1h --owner o -- -x")
-	_, advice, _ = strings.Cut(m.run(0, "conch jobs pause --no-wait -- -x 2>/dev/null"), "To resume it: ")
+	_, advice, _ = strings.Cut(m.run(0, "conch jobs pause --new --no-wait -- -x 2>/dev/null"), "To resume it: ")
 	m.says(0, advice, "no longer paused")
 	m.says(0, "conch lock ' -x' --owner o --once first -- true; conch jobs ' -x' --runs", "succeeded")
 	m.says(0, m.lastResort("conch unlock --force --reason test -- -x"), "The lock is free.")

@@ -29,7 +29,7 @@ func holdsNothing(cmd *cobra.Command, args []string) bool {
 	case "invite": // A new secret cannot be shown again.
 		return isOn("list") || isOn("revoke-all") || value("revoke") != ""
 	case "backup":
-		return args[0] == "-" || isPipeOrDevice(args[0])
+		return len(args) == 1 && (args[0] == "-" || isPipeOrDevice(args[0]))
 	case "cron":
 		return isOn("check")
 	case "play":
