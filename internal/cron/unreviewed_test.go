@@ -100,7 +100,7 @@ func TestForgottenRunsUnderEdits(t *testing.T) {
 	for seed := range longtest.Rounds[uint64](1, 4, 40) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			onSite(t, func(s *site) {
-				ctx, stop := context.WithTimeout(s.t.Context(), longtest.Pick[time.Duration](12, 30, 40)*time.Minute)
+				ctx, stop := context.WithTimeout(s.t.Context(), longtest.Pick(12*time.Minute, 30*time.Minute, 40*time.Minute))
 				defer stop()
 				rng := rand.New(rand.NewPCG(seed, 1))
 				var versions [3]int

@@ -11,7 +11,7 @@ import (
 
 // Whatever came before a run, it hangs from the moment at which the next run is overdue, and no earlier.
 func TestRunHangsByItsOwnPeriod(t *testing.T) {
-	at := func(hours time.Duration) time.Time { return friday().Add(hours * time.Hour) }
+	at := func(hours int) time.Time { return friday().Add(time.Duration(hours) * time.Hour) }
 	fail := func(l *lock, s period.Schedule) {
 		l.start(s, at(4))
 		l.must(l.Fail(l.token, at(4), 1, "no"))
