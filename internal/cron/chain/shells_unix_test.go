@@ -102,7 +102,8 @@ func (sh shell) run(script Script) outcome {
 	defer cancel()
 	var output, errors bytes.Buffer
 	cmd := exec.CommandContext(ctx, sh.path, "-c", script.Command)
-	cmd.Env = append([]string{"PATH=" + sh.bin, "BIN=" + sh.bin, "WORK=" + sh.work, "HOME=" + sh.work, "V=inherited", "TIMEFORMAT=timed by bash"}, script.Env...)
+	cmd.Env = append([]string{"PATH=" + sh.bin, "BIN=" + sh.bin, "WORK=" + sh.work, "HOME=" + sh.work, "V=inherited"}, script.Env...)
+	cmd.Env = append(cmd.Env, "TIMEFORMAT=timed by bash", "TIME=timed by BusyBox") // Real times would differ between runs.
 	cmd.Dir, cmd.ExtraFiles, cmd.WaitDelay = sh.work, []*os.File{inherited}, time.Minute
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader("from the caller\n"), &output, &errors
 	must(sh.t, cmd.Start())
