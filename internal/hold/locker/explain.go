@@ -1,5 +1,9 @@
 package locker
 
+// PeerStopping is the reason for a hold that is let go because its peer stops. Its holder has not failed.
+// The history stores this text, and alerts compare it, so its wording cannot change.
+const PeerStopping = "its peer is stopping"
+
 // Ending says why a hold ends, for the history.
 type Ending struct {
 	Reason string

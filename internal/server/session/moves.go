@@ -8,7 +8,6 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/rpc/fault"
-	"github.com/conchlock/conch/internal/text/leadend"
 )
 
 var errReleased = fault.Errorf(fault.ErrLost, "this session has released the hold")
@@ -79,7 +78,7 @@ func (s *Session) supersede(r *request) bool {
 
 // These are the reasons to let a hold go, for the trace.
 const (
-	reasonStop    = leadend.PeerStopping
+	reasonStop    = locker.PeerStopping
 	reasonSilence = "its program is silent"
 )
 
