@@ -17,6 +17,7 @@ func TestMistakes(t *testing.T) {
 		{"earlier versions drop nothing", "EarlierVersion", "Memo.catchUp", "if bytes.Equal(f.GetNewest(), newest) {", "if true {"},
 		{"no room is reserved for the result", "Room", "Memo.reserve", "m.kept.Padding = make([]byte, lacks)", ""},
 		{"two names of a zone are two periods", "TwoNames", "sameWork", "return ok && p.Same(q)", "return ok && p.Key() == q.Key()"},
+		{"other time zone data runs a job again", "OtherTimeZoneDataShares", "Memo.complete", "if sameZone {", "if sameZone && false {"},
 		{"a run that is dated in the future counts", "WrongClock", "timetable.addListed", "isFuture(at, t.now)", "false"},
 		{"a run counts for a period that is far ahead", "WrongClock", "timetable.addListed", "ok && isEarly(p, at)", "false"},
 		{"runs are recorded by a wrong clock", "WrongClock", "Memo.BeginStart", "s.At = m.ClusterTime(s.At)", ""},
