@@ -39,6 +39,30 @@ func waitIn(t *testing.T, m *conch.Mutex) {
 	<-time.After(time.Second)
 }
 
+func TestRecordOfAJobHasTheLabelOfItsClient(t *testing.T) {
+	t.Parallel()
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		c := kind.Cluster(t, 3)
+		remote := c.Client("a", func(cfg *client.Config) { cfg.Label = "the shop" })
+		job := kind.Mutex(t, remote, "x")
+		for key, options := range map[string][]conch.Option{"the shop": nil, "its own": {conch.WithLabel("its own")}} {
+			if err := job.With(options...).Do(t.Context(), func(context.Context, conch.Token) error { return nil }, conch.Once(key)); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		history, err := remote.History(t.Context(), "x")
+		if err != nil || len(history.Runs) != 2 {
+			t.Fatalf("got %+v, %v", history, err)
+		}
+		for _, run := range history.Runs {
+			if run.By != run.Key {
+				t.Errorf("the run is by %q, want %q", run.By, run.Key)
+			}
+		}
+	})
+}
+
 func TestLabelHidesNoMachine(t *testing.T) {
 	t.Parallel()
 	for name, at := range map[string]func(*conchtest.Cluster, string) conch.Locks{
