@@ -14,7 +14,7 @@ func TestWhichCommandsHoldNothing(t *testing.T) {
 	t.Parallel()
 	cleansUp := []string{
 		"init", "join", "peer", "leave", "voters init", "voters recover", "invite", "backup",
-		"lock", "lead", "hold", "acquire", "cron", "alerts",
+		"lock", "lead", "hold", "pipe", "acquire", "cron", "alerts",
 		"tls init", "tls issue", "keyring init", "keyring rotate", "demo", "demo prepare", "manual",
 	}
 	var visit func(*cobra.Command)

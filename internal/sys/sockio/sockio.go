@@ -5,7 +5,7 @@
 // switches per message. Calls on a non-blocking socket never wait, so they need no monitor.
 //
 // The monitor also preempts goroutines, and may now sleep until the next timer. So Read is only for
-// a process that does nothing but run a peer, where no goroutine computes for long.
+// a process in which no goroutine computes for long, such as one that does nothing but run a peer.
 package sockio
 
 import (
