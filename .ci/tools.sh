@@ -96,6 +96,24 @@ need_pytest() {
 	apt_install python3-eventlet python3-gevent python3-pip python3-pytest python3-setuptools python3-wheel
 }
 
+# need_newest_python sets $python to the newest release of Python, with pytest and the tools to build
+# wheels. The tests for gevent and eventlet skip themselves, because those get their builds later.
+need_newest_python() {
+	local version=3.15 packages=(pip pytest setuptools wheel)
+	local dir=$tools/python-$version
+	python=$dir/bin/python
+	"$python" -c 'import setuptools, pip, pytest, wheel' 2>/dev/null && return
+	echo "installing Python $version in $dir"
+	rm -rf "$dir"
+	if has micromamba; then
+		alone micromamba create -qy -p "$dir" -c conda-forge "python=$version" "${packages[@]}"
+		return
+	fi
+	has "python$version" || { echo "cannot install Python $version; put python$version or micromamba into PATH"; return 1; }
+	"python$version" -m venv "$dir"
+	"$dir/bin/pip" install -q "${packages[@]}"
+}
+
 # need_gunicorn puts a python3 that has gunicorn, Django and APScheduler into PATH.
 need_gunicorn() {
 	python3 -c 'import apscheduler, django, gunicorn' 2>/dev/null && return

@@ -30,6 +30,10 @@ jobs:
       - if: github.event_name == 'push' || github.event_name == 'pull_request'
         run: .ci/run
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        uses: actions/setup-python@v6
+        with:
+          python-version: "3.15" # for the part newest-python
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: sudo env "PATH=$PATH" .ci/run more # Only root can make the network namespaces of the slow tests.
 
   # A program that imports the client can have newer dependencies than go.mod requires.
