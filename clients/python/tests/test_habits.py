@@ -1,8 +1,9 @@
-"""Habits from other locks: the harmful ones get a warning, and the others keep working."""
+"""Habits from other locks: harmful ones get an error or a warning, and the others keep working."""
 
 import asyncio
 import contextlib
 import gc
+import inspect
 import sys
 import weakref
 
@@ -29,16 +30,111 @@ def in_task(cluster):
     return lambda work: asyncio.run(main(work))
 
 
-@each_kind
-def test_blocks_share_a_hold(one, name, in_task, caplog):
-    async def work(client):
-        async with client.lock(name + "/async") as hold, hold:
-            pass
+def refused():
+    return pytest.raises(RuntimeError, match="in each with statement")
 
-    for _ in range(2):
-        with one.lock(name) as hold, hold:
-            in_task(work)
-    assert caplog.text.count("Call lock() in each with") == 2
+
+def enter(hold):
+    with hold:
+        return "entered"
+
+
+async def enter_async(hold):
+    async with hold:
+        return "entered"
+
+
+def assert_held(client, hold, *names):
+    gc.collect()
+    for name in names:
+        with pytest.raises(conch.NotAcquired):
+            client.lock(name, wait=0)
+    hold.check()
+
+
+@each_kind
+def test_a_second_block_is_refused(one, other, name, background):
+    with one.lock(name) as hold:
+        with refused():
+            enter(hold)
+        with refused():
+            background(enter, hold).result()
+        with refused():
+            asyncio.run(enter_async(hold))
+        assert_held(other, hold, name)
+
+    with refused():
+        enter(hold)
+    other.lock(name, wait=SOON).release()
+
+
+@each_kind
+def test_a_second_async_block_is_refused(other, name, in_task):
+    async def work(client):
+        request = client.lock(name)
+        async with request as hold:
+            with refused():
+                await asyncio.create_task(enter_async(hold))
+            with pytest.raises(RuntimeError):
+                await enter_async(request)
+            assert_held(other, hold, name)
+
+    in_task(work)
+    other.lock(name, wait=SOON).release()
+
+
+@pytest.mark.parametrize(("first", "second"), [("all", "all"), ("all", "b"), ("b", "all")])
+def test_a_second_block_on_several_locks(one, other, name, in_task, first, second):
+    names = [name + "a", name + "b"]
+
+    def part(holds, which):
+        return holds if which == "all" else holds[name + which]
+
+    async def work(client):
+        holds = await client.lock_all(names)
+        async with part(holds, first):
+            with refused():
+                await enter_async(part(holds, second))
+            assert_held(other, holds, *names)
+        await holds.release()
+
+    holds = one.lock_all(names)
+    with part(holds, first):
+        with refused():
+            enter(part(holds, second))
+        with refused():
+            asyncio.run(enter_async(part(holds, second)))
+        assert_held(other, holds, *names)
+    holds.release()
+
+    in_task(work)
+
+
+def test_a_refused_block_does_not_let_close_release(one, other, name):
+    with one.lock(name) as hold:
+        with refused():
+            enter(hold)
+        one.close()
+        with pytest.raises(conch.NotAcquired):
+            other.lock(name, wait=0.2)
+    other.lock(name, wait=SOON).release()
+
+
+def test_a_leader_has_one_block_of_its_own(one, name, in_task, caplog):
+    def work(hold):
+        with hold, refused():
+            enter(hold)
+        return "led"
+
+    async def work_async(hold):
+        async with hold:
+            with refused():
+                await enter_async(hold)
+        return "led"
+
+    assert one.lead(name, work) == "led"
+    assert in_task(lambda client: client.lead(name, work_async)) == "led"
+    assert not caplog.messages
 
 
 def test_many_names_do_not_flood_the_log(one, name, caplog):
@@ -70,19 +166,25 @@ def test_a_job_ends_with_release(one, name, in_task, caplog):
     assert caplog.text.count("call hold.complete() first") == 2
 
 
-def test_lead_gets_work_that_begins_later(one, name, in_task, caplog):
-    async def coroutine(hold):
-        pass
+def test_lead_gets_work_that_begins_later(one, other, name, in_task):
+    made = []
+
+    def begin(hold):
+        made.append(asyncio.sleep(0, "led"))
+        return made[-1]
 
     async def forgets_await(hold):
-        return coroutine(hold)
+        return begin(hold)
 
-    in_task(lambda client: client.lead(name, coroutine))
+    assert in_task(lambda client: client.lead(name, begin)) == "led"
     assert list(one.lead(name, lambda hold: (n for n in [1]))) == [1]
-    assert not caplog.messages
-    one.lead(name + "1", lambda hold: coroutine(hold)).close()
-    in_task(lambda client: client.lead(name + "2", forgets_await)).close()
-    assert caplog.text.count("runs without the lock") == 2
+
+    with pytest.raises(TypeError, match="begin has returned a coroutine"):
+        one.lead(name, begin)
+    with pytest.raises(TypeError, match="forgets_await has returned a coroutine"):
+        in_task(lambda client: client.lead(name, forgets_await))
+    assert [inspect.getcoroutinestate(c) for c in made] == [inspect.CORO_CLOSED] * 3
+    other.lock(name, wait=SOON).release()
 
 
 @pytest.fixture
