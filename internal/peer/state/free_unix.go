@@ -11,5 +11,5 @@ func (s *State) Free() (uint64, bool) {
 	if s.file == nil || syscall.Statfs(s.file.path, &disk) != nil || disk.Blocks == 0 {
 		return 0, false
 	}
-	return uint64(max(0, disk.Bavail)) * uint64(disk.Bsize), true
+	return uint64(max(0, disk.Bavail)) * blockSize(&disk), true
 }
