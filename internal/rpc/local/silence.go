@@ -16,17 +16,19 @@ const (
 	silenceTime = 2 * pingTime
 	// checkTime is the time between two checks for that.
 	checkTime = 500 * time.Millisecond
-	// frameSize is the smallest limit that HTTP/2 allows. Wire.Heard sees only whole frames, so with
-	// larger ones, a peer behind a slow link would seem silent.
-	frameSize = 16 << 10
 )
+
+// FrameSize limits the frames of HTTP/2 in both directions. It is the smallest limit that HTTP/2 allows.
+// Wire.Heard sees only whole frames, and a peer acknowledges only whole frames. So with larger ones, a
+// peer behind a slow link would seem silent.
+const FrameSize = 16 << 10
 
 var errSilent = fmt.Errorf("it has sent nothing for %v", silenceTime)
 
 // timedHTTP2 returns the settings for HTTP/2 over a timedConn. The pings only make a quiet peer send
 // something. They have no time limit, because their answers wait behind all data that is on its way.
 func timedHTTP2() *http.HTTP2Config {
-	return &http.HTTP2Config{SendPingTimeout: pingTime, PingTimeout: math.MaxInt64, MaxReadFrameSize: frameSize}
+	return &http.HTTP2Config{SendPingTimeout: pingTime, PingTimeout: math.MaxInt64, MaxReadFrameSize: FrameSize}
 }
 
 // timedConn is a connection that closes itself if no byte arrives, not even after a ping. It belongs under

@@ -1,10 +1,14 @@
 package service_test
 
 import (
+	"bytes"
+	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -71,6 +75,68 @@ func TestRestoreLeavesRoom(t *testing.T) {
 		_, answer := calls.call("Records/Restore", fmt.Sprintf(request, algo.MaxRestored))
 		if token := p.start("b", "c").nextToken(); token <= algo.MaxRestored || token > algo.MaxRecovered {
 			t.Errorf("the token %d follows a restore at the limit: %s", token, answer)
+		}
+	})
+}
+
+// dialSlowly connects over an uplink of 64 kbit/s. As with a socket's buffer, writes return at once.
+func (p *pinned) dialSlowly(ctx context.Context, network, addr string) (net.Conn, error) {
+	far, err := p.dial(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+
+	near, middle := net.Pipe()
+	packets := make(chan []byte, 1000)
+	go func() {
+		defer close(packets)
+		for {
+			packet := make([]byte, 1000)
+			n, err := middle.Read(packet)
+			if err != nil {
+				return
+			}
+			packets <- packet[:n]
+		}
+	}()
+	go func() {
+		defer far.Close()
+		for packet := range packets {
+			select {
+			case <-time.After(time.Duration(8*len(packet)) * time.Second / 64_000):
+				_, _ = far.Write(packet)
+			case <-p.t.Context().Done():
+			}
+		}
+	}()
+	go func() {
+		defer middle.Close()
+		_, _ = io.Copy(middle, far)
+	}()
+	return near, nil
+}
+
+func TestRestoreOverSlowUplink(t *testing.T) {
+	const notes = 30
+	synctest.Test(t, func(t *testing.T) {
+		old, ctx := newPinned(t).start("a").peers["a"], t.Context()
+		for i := range notes {
+			note := make([]byte, conch.MaxNote)
+			rand.Read(note) // Compression must not help.
+			if err := old.SetNote(ctx, fmt.Sprint("note/", i), 0, note, tester()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var backup bytes.Buffer
+		sure(old.Backup(ctx, &backup, tester()))(t)
+
+		p := newPinned(t).start("a")
+		network := p.network()
+		network.Dial = p.dialSlowly
+		remote := p.clientOn(client.Config{Credential: p.inviteUnlimited("admin")}, network)
+
+		if restored, err := remote.Restore(ctx, &backup, tester()); err != nil || restored.Changed != notes {
+			t.Errorf("%d of %d locks were restored: %v", restored.Changed, notes, err)
 		}
 	})
 }
