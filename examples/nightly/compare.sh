@@ -53,7 +53,7 @@ fi
 if ! conch status >"$dir/status" 2>&1; then
 	CONCH_ADDR=unix:$dir/conch.sock
 	export CONCH_ADDR
-	conch peer --name a --peer a=127.0.0.1:7499 --dir "$dir" --log-level warn >"$dir/status" &
+	conch peer --name a --peer a=127.0.0.1:7499 --dir "$dir" >"$dir/status" &
 	peer=$!
 	until conch status >"$dir/status" 2>&1; do sleep 0.1; done
 fi

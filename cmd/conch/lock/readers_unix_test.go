@@ -24,7 +24,7 @@ func TestPeerOutlivesItsReaders(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	peer := exec.Command(os.Args[0], "peer", "--name", "a", "--peer", "a="+addrs[0], "--dir", dir)
+	peer := exec.Command(os.Args[0], "peer", "--name", "a", "--peer", "a="+addrs[0], "--dir", dir, "--log-level", "info")
 	in, err := peer.StdinPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -14,9 +14,6 @@ import (
 	"github.com/conchlock/conch/internal/trace"
 )
 
-// memberLogLevel is the default of --log-level for a member.
-const memberLogLevel = "warn"
-
 // newLogger returns the logger that the flags ask for, nil for none.
 func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
 	var wrong Problems
