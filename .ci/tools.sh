@@ -167,7 +167,7 @@ need_test_tools() {
 	need_grpcurl
 }
 
-# need_java provides the programs with which a slow test follows the manual's steps for Java.
+# need_java provides the programs with which slow tests run the example and the manual's steps for Java.
 need_java() {
 	need javac default-jdk-headless
 	need openssl
