@@ -21,7 +21,7 @@ import (
 
 var curlRecipe = regexp.MustCompile("(?s)<!-- recipe curl holder -->\n```bash\n(.*?)```\n")
 
-// curlSetup is a peer with the default settings, and the script of docs/service.md.
+// curlSetup is a peer with the default settings, and the script of docs/internals/protocol.md.
 type curlSetup struct {
 	t              *testing.T
 	peer           *child.Process
@@ -35,13 +35,13 @@ func newCurlSetup(t *testing.T) *curlSetup {
 			t.Skip(err)
 		}
 	}
-	page, err := os.ReadFile("../../docs/service.md")
+	page, err := os.ReadFile("../../docs/internals/protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	recipe := curlRecipe.FindSubmatch(page)
 	if recipe == nil {
-		t.Fatal("docs/service.md has no holder with curl")
+		t.Fatal("docs/internals/protocol.md has no holder with curl")
 	}
 
 	dir := system.ShortDir(t)
@@ -59,9 +59,10 @@ func (s *curlSetup) isFree() bool {
 	return s.conch("lock", "report", "--try", "--", "true").Wait() == exit.OK
 }
 
-// hold starts the script with a shell command as its work.
+// hold starts the script with a shell command as its work. It ignores no signal, even if the test does.
 func (s *curlSetup) hold(work string) *child.Process {
-	return child.Start(s.t, exec.Command("bash", "-c", s.script, "holder.sh", "report", "sh", "-c", work), "SOCKET="+s.socket)
+	cmd := exec.Command("env", "--default-signal", "bash", "-c", s.script, "holder.sh", "report", "sh", "-c", work)
+	return child.Start(s.t, cmd, "SOCKET="+s.socket)
 }
 
 // holdLong starts work that has a child, and returns a function that reports whether that child has ended.
@@ -123,6 +124,40 @@ func TestCurlHolderStopsInTime(t *testing.T) {
 			}
 			holder.Exits(exit.Lost)
 		})
+	}
+}
+
+func TestCurlHolderPassesInputOn(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	holder := newCurlSetup(t).hold("cat")
+
+	if _, err := holder.In.Write([]byte("first\nsecond\n")); err != nil {
+		t.Fatal(err)
+	}
+	holder.Expect("first", "second")
+	holder.Finish()
+}
+
+// The command decides what a signal means, and keeps the lock while it cleans up.
+func TestCurlHolderPassesSignalsOn(t *testing.T) {
+	longtest.Skip(t)
+	t.Parallel()
+	s := newCurlSetup(t)
+	for name, signal := range map[string]syscall.Signal{"HUP": syscall.SIGHUP, "INT": syscall.SIGINT, "QUIT": syscall.SIGQUIT, "TERM": syscall.SIGTERM} {
+		holder := s.hold("ulimit -c 0; trap 'echo " + name + "; cat; exit 3' " + name + "; (echo started; exec sleep 60)")
+		holder.Expect("started")
+
+		signalProcess(t, holder, signal)
+		holder.Expect(name)
+		if s.isFree() {
+			t.Errorf("after %s, the lock is free while the command runs", name)
+		}
+
+		if err := holder.In.Close(); err != nil {
+			t.Fatal(err)
+		}
+		holder.Exits(3)
 	}
 }
 
