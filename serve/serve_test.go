@@ -51,7 +51,8 @@ func TestClientsAndMonitoringSeeTheProgramsLocks(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer peer.Close()
-	if _, err := peer.Mutex("migrate").Lock(t.Context()); err != nil {
+	hold, err := peer.Mutex("migrate").Lock(t.Context())
+	if err != nil {
 		t.Fatal(err)
 	}
 	c, err := client.Dial(t.Context(), client.Config{Addr: "unix:" + filepath.Join(cfg.Dir, "conch.sock")})
@@ -70,7 +71,7 @@ func TestClientsAndMonitoringSeeTheProgramsLocks(t *testing.T) {
 	if _, pattern := http.DefaultServeMux.Handler(request(t, "http://a/debug/pprof/")); pattern != "" {
 		t.Errorf("the program's own HTTP server has gained %s", pattern)
 	}
-	if err := errors.Join(peer.Close(), peer.Close()); err != nil {
+	if err := errors.Join(hold.Unlock(), peer.Close(), peer.Close()); err != nil {
 		t.Error(err)
 	}
 	if _, err := os.Stat(filepath.Join(cfg.Dir, "conch.sock")); err == nil {

@@ -150,7 +150,16 @@ func (l *lock) acquire(ctx context.Context, lease time.Duration) error {
 		return errors.Join(err, hold.Unlock())
 	}
 	l.hold, l.expiry = hold, time.AfterFunc(lease, l.expire)
+	context.AfterFunc(hold.Context(), func() { unlockIfClosed(hold) })
 	return nil
+}
+
+// unlockIfClosed saves the Close of a peer or client from waiting for a hold. The elector may still lead,
+// but the note makes its successor wait.
+func unlockIfClosed(hold *conch.Hold) {
+	if errors.Is(context.Cause(hold.Context()), conch.ErrClosed) {
+		_ = hold.Unlock() // It returns that cause.
+	}
 }
 
 // takeOver waits as long as the note says, and then notes the lease of the new leader.

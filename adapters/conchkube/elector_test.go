@@ -139,3 +139,16 @@ func TestNeverTwoLeaders(t *testing.T) {
 		}
 	}
 }
+
+// An elector calls nothing when its client is closed, so the adapter has to unlock by itself.
+func TestCloseDoesNotWaitForAnElector(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newSite(t, defaults, true)
+
+		began := time.Now()
+		err := x.remote.Close()
+		if took := time.Since(began); err != nil || took >= time.Second {
+			t.Errorf("Close returned %v after %s", err, took)
+		}
+	})
+}

@@ -3,6 +3,7 @@ package apitest
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -360,5 +361,150 @@ func TestCloseKeepsAnEarlierCause(t *testing.T) {
 		if cause := context.Cause(hold.Context()); !errors.Is(cause, context.Canceled) {
 			t.Errorf("the context has ended with %v", cause)
 		}
+	})
+}
+
+// bareHolds are the ways to take the lock "x" without a function.
+var bareHolds = map[string]func(context.Context, *conch.Mutex) (bareHold, error){
+	"Lock":    func(ctx context.Context, m *conch.Mutex) (bareHold, error) { return m.Lock(ctx) },
+	"TryLock": func(ctx context.Context, m *conch.Mutex) (bareHold, error) { return m.TryLock(ctx) },
+	"LockAll": func(ctx context.Context, m *conch.Mutex) (bareHold, error) { return conch.LockAll(ctx, m) },
+	"a job":   func(ctx context.Context, m *conch.Mutex) (bareHold, error) { return m.Lock(ctx, conch.Once("1")) },
+}
+
+type bareHold interface {
+	Context() context.Context
+	Unlock() error
+}
+
+// lock returns a hold of the program that has no function.
+func (c closeCase) lock(name string) *conch.Hold {
+	c.t.Helper()
+	hold, err := c.kind.Mutex(c.t, c.program, name).Lock(c.t.Context())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return hold
+}
+
+func TestCloseWaitsForUnlock(t *testing.T) {
+	for name, take := range bareHolds {
+		t.Run(name, func(t *testing.T) {
+			whenClosing(t, func(t *testing.T, c closeCase) {
+				if err := c.lock("earlier").Unlock(); err != nil {
+					t.Fatal(err)
+				}
+				hold, err := take(t.Context(), c.kind.Mutex(t, c.program, "x"))
+				if err != nil {
+					t.Fatal(err)
+				}
+
+				// Neither a second Unlock nor a refused Lock may count as the end of that hold.
+				other := c.lock("other")
+				for _, want := range []error{nil, conch.ErrUnlocked} {
+					if err := other.Unlock(); !errors.Is(err, want) {
+						t.Errorf("Unlock: %v, want %v", err, want)
+					}
+				}
+
+				const cleanup = time.Second
+				var working sync.WaitGroup
+				defer working.Wait()
+				working.Go(func() {
+					<-hold.Context().Done()
+					_, err := c.program.Mutex("other").Lock(t.Context())
+					wantClosed(t, "a later Lock", err)
+					if c.rivalEnters(cleanup) {
+						t.Error("the rival has entered before Unlock")
+					}
+					wantClosed(t, "Unlock", hold.Unlock())
+				})
+
+				c.closes(nil, cleanup)
+				if !c.rivalEnters(time.Second) {
+					t.Error("the lock stays taken after Close")
+				}
+			})
+		})
+	}
+}
+
+func TestCloseReleasesAHoldThatIsLeftToIt(t *testing.T) {
+	whenClosing(t, func(t *testing.T, c closeCase) {
+		hold := c.lock("x")
+
+		c.closes(nil, locker.CloseWait)
+		if !c.rivalEnters(time.Second) {
+			t.Error("the lock stays taken after Close")
+		}
+		wantClosed(t, "Unlock", hold.Unlock())
+		c.closes(nil, 0)
+	})
+}
+
+func TestCloseWaitsOnceForFunctionsAndHolds(t *testing.T) {
+	whenClosing(t, func(t *testing.T, c closeCase) {
+		c.lock("left")
+		result := c.do(func(ctx context.Context, _ *conch.Hold) error {
+			<-ctx.Done()
+			<-time.After(locker.CloseWait * 3 / 4)
+			return nil
+		})
+
+		c.closes(nil, locker.CloseWait)
+		wantClosed(t, "Do", <-result)
+	})
+}
+
+func TestCloseDoesNotWaitForFailedRequests(t *testing.T) {
+	whenClosing(t, func(t *testing.T, c closeCase) {
+		if _, err := c.kind.Mutex(t, c.rival, "taken").Lock(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		taken := c.program.Mutex("taken")
+		_, tried := taken.TryLock(t.Context())
+		_, waited := taken.Lock(t.Context(), conch.WithWait(time.Second))
+		_, all := conch.TryLockAll(t.Context(), c.program.Mutex("free"), taken)
+		_, wrong := taken.Lock(t.Context(), conch.WithLabel("\x00"))
+		if tried == nil || waited == nil || all == nil || wrong == nil {
+			t.Fatal("a request has succeeded:", tried, waited, all, wrong)
+		}
+
+		waiting := make(chan error)
+		go func() {
+			_, err := taken.Lock(t.Context())
+			waiting <- err
+		}()
+		synctest.Wait()
+
+		c.closes(nil, 0)
+		wantClosed(t, "Lock", <-waiting)
+	})
+}
+
+func TestCloseOfAFailedPeerDoesNotWaitForUnlock(t *testing.T) {
+	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
+		cluster := kind.Cluster(t, 3)
+		c := closeCase{cluster, t, kind, cluster.Peer("a"), cluster.Peer("b")}
+		c.lock("x")
+
+		cluster.Crash("a")
+		c.closes(nil, 0)
+	})
+}
+
+func TestCloseOfATestClusterDoesNotWaitForUnlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var ended time.Time
+		t.Cleanup(func() {
+			if took := time.Since(ended); took >= locker.CloseWait {
+				t.Errorf("the cleanup has taken %s", took)
+			}
+		})
+
+		cluster := conchtest.New(t, 3)
+		closeCase{cluster, t, holdkind.Plain, cluster.Peer("a"), nil}.lock("x")
+		closeCase{cluster, t, holdkind.Plain, cluster.Client("a"), nil}.lock("y")
+		ended = time.Now()
 	})
 }

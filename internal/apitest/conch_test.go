@@ -21,6 +21,7 @@ import (
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/peer/state"
+	"github.com/conchlock/conch/internal/testkit/mutextest"
 	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/internal/virtual"
 )
@@ -72,7 +73,7 @@ func socketCluster(t testing.TB, n int, algorithm string) []*conch.Peer {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
-			if err := peer.Close(); err != nil {
+			if err := mutextest.CloseAtOnce(peer); err != nil {
 				t.Errorf("close %s: %v", name, err)
 			}
 		})

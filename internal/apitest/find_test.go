@@ -13,6 +13,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/discovery"
 	"github.com/conchlock/conch/internal/testkit/longtest"
+	"github.com/conchlock/conch/internal/testkit/mutextest"
 )
 
 // board is where peers find each other, and where tests tell lies.
@@ -343,7 +344,7 @@ func TestLeavesInUse(t *testing.T) {
 		waits <- err
 	}()
 	for _, p := range []*conch.Peer{voter, waiter, holder} {
-		if err := p.Close(); err != nil {
+		if err := mutextest.CloseAtOnce(p); err != nil {
 			t.Error(err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/hold/locker"
 )
 
 // Restarts skip tokens. They must not outrun the wall clock, from which a new directory starts.
@@ -48,8 +49,8 @@ func restartAndWipe(t *testing.T, algorithm string, crash bool) {
 		}
 		c.Restart("a")
 	}
-	if took := time.Since(began); !crash && took > time.Second/2 {
-		t.Errorf("six clean restarts took %v of virtual time", took)
+	if took := time.Since(began) - 6*locker.CloseWait; !crash && took > time.Second/2 {
+		t.Errorf("six clean restarts took %v of virtual time, besides the waits for Unlock", took)
 	}
 }
 

@@ -160,6 +160,7 @@ func TestLocalPageHidesNotesAndHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer func() { _ = hold.Unlock() }()
 
 	for path, want := range map[string]string{"lock": `"leads":true`, "holds": "no client certificate"} {
 		answer, err := http.Get(api + path + "?source=0&name=api")

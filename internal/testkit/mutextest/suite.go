@@ -14,12 +14,20 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
+	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/holdkind"
 	"github.com/conchlock/conch/view"
 )
 
 // Source is a peer or a client.
 type Source = conch.Locks
+
+// CloseAtOnce closes a source without waiting for the Unlock of its holds. It is for tests in real time
+// that leave holds to Close.
+func CloseAtOnce(s Source) error {
+	env.Open(new(conch.Mutex)).Work(s.Mutex("any")).AbandonHolds()
+	return s.Close()
+}
 
 // Suite runs over sources that make makes: so many, whose mutexes of one name are
 // one lock. They are closed with the test.
@@ -208,7 +216,7 @@ func closes(t *testing.T, s []Source) {
 		_, err := s[0].Mutex("y").Lock(t.Context())
 		return err
 	})
-	if err := s[0].Close(); err != nil {
+	if err := CloseAtOnce(s[0]); err != nil {
 		t.Error(err)
 	}
 	if err := <-waits; !errors.Is(err, conch.ErrClosed) {
