@@ -47,7 +47,8 @@ type Config struct {
 	// A peer without TLS can serve only at a loopback address.
 	Serve string
 
-	// Admin is the address for /metrics, /healthz, /readyz and the page /ui/, HOST:PORT.
+	// Admin is the address for /metrics, /healthz, /readyz and the page /ui/, HOST:PORT. Beyond the loopback
+	// interface, a peer without a certificate needs conch.Config.PlainText for it.
 	Admin string
 
 	// Rules is the file that says who may do what; see docs/security.md. By default, everybody who
