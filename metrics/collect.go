@@ -49,7 +49,8 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector. It asks the peer for its Status once. A voter also
 // asks the other voters about jobs and reservations, at most every 10 s and for about 7 s at most.
-// A longer list of jobs goes on in the background, for later scrapes.
+// A longer list of jobs goes on in the background, for later scrapes. Unless machines join by
+// invitation, every peer asks the others about failed disks, within the same limits.
 func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	for _, c := range m.counted() {
 		c.Collect(to)
@@ -63,7 +64,7 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	s := peer.Status()
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) { to <- newGauge(d, value, labels...) }
 	gauge(ready, number(s.Health.Ready))
-	gauge(tolerance, float64(s.Health.Survives))
+	gauge(tolerance, float64(m.views.survives(peer, s.Health, m.limit)))
 	for _, v := range s.Health.Voters {
 		for _, state := range []view.MemberState{view.MemberUp, view.MemberDown, view.MemberWiped} {
 			gauge(voterState, number(v.State == state), v.Name, string(state))
@@ -100,7 +101,7 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 		gauge(storeFault, number(s.Store.WarningKind == view.ProblemStateMoved), "moved")
 		gauge(storeFault, number(s.Store.WarningKind == view.ProblemStateDeleted), "deleted")
 		gauge(reserved, float64(s.Reservations))
-		for _, metric := range slices.Concat(m.reserved.collect(peer, s.Reservations, m.limit), m.jobs.collect(peer, m.limit)) {
+		for _, metric := range slices.Concat(m.views.reservations(peer, s.Reservations, m.limit), m.jobs.collect(peer, m.limit)) {
 			to <- metric
 		}
 	}

@@ -1,14 +1,10 @@
 package metrics
 
 import (
-	"context"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/view"
 )
 
@@ -16,28 +12,6 @@ var (
 	reserved     = prometheus.NewDesc("conch_locks_reserved", "Locks of the cluster for which this voter stores a reservation: a long lease or a detached lock.", nil, nil)
 	reservedLeft = prometheus.NewDesc("conch_reservation_left_seconds", "Time until the reserved lock is free, unless its reservation is renewed. For the lock \"other\", the longest such time, or 0.", []string{"lock", "label"}, nil)
 )
-
-// reservations keeps the metrics of the reserved locks from one scrape for the next ones.
-type reservations struct {
-	mu      sync.Mutex
-	until   time.Time
-	metrics []prometheus.Metric
-}
-
-// collect returns the metrics, with a label for at most limit locks. A voter that stores no
-// reservation asks nobody.
-func (r *reservations) collect(peer *conch.Peer, stored, limit int) []prometheus.Metric {
-	if stored == 0 {
-		return reservationMetrics(&view.View{}, limit)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !time.Now().Before(r.until) {
-		v, _ := peer.Look(context.Background(), "") // Look bounds its own wait, and fails only at a closed peer.
-		r.metrics, r.until = reservationMetrics(&v, limit), time.Now().Add(jobsFresh)
-	}
-	return r.metrics
-}
 
 // reservationMetrics gives labels to the locks with the most waiters first. It reorders the view.
 func reservationMetrics(v *view.View, limit int) (metrics []prometheus.Metric) {

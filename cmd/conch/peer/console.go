@@ -12,6 +12,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/health/probe"
 )
 
 const consoleHelp = `lock NAME     wait for the lock and take it
@@ -184,6 +185,7 @@ func (c *console) show(ctx context.Context, verb, name string) {
 	s := c.peer.Status()
 	switch verb {
 	case "status":
+		probe.AddStores(&s.Health, &v)
 		_ = show.Status(&text, &s, &v) // A strings.Builder does not fail.
 	case "peers":
 		show.Peers(&text, &s, v.At)
