@@ -73,10 +73,12 @@ func (c *Config) serveSocket(peer *conch.Peer, server *service.Server) error {
 	case err != nil:
 		return &conch.ConfigError{Field: "Socket", Err: err}
 	}
-	l.Leave(func() bool {
+	outlived := func() bool {
 		s := peer.Status() // A crash matters to the next run, too, as long as it does to this one.
 		return c.Peer.Crashed && time.Since(s.Since) < 2*s.TTL || c.Peer.Dir == "" && server.Outlived()
-	})
+	}
+	// Clients take a socket at the default place for a peer that is restarting, however old it is.
+	l.Leave(outlived, path == local.DefaultSocket())
 	l.Keep(c.warn)
 	server.Serve(l)
 	if c.Socket == "" && c.Peer.Dir == "" {

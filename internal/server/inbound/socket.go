@@ -30,6 +30,7 @@ type Socket struct {
 	mode    os.FileMode
 	done    chan struct{} // closed by Close
 	leave   func() bool   // see Leave; may be nil
+	hide    bool          // see Leave
 	keeping sync.WaitGroup
 
 	mu       sync.Mutex // guards what follows
@@ -209,7 +210,10 @@ func (s *Socket) Addr() net.Addr { return s.current().Addr() }
 
 // Leave has Close leave the socket behind, as the death of the process would, if f says so
 // then: what LeftBehind has told this peer may not be over for the next one.
-func (s *Socket) Leave(f func() bool) { s.leave = f }
+//
+// With hide, Close leaves only the socket's lock. That is enough for LeftBehind, and clients
+// do not take it for a peer.
+func (s *Socket) Leave(f func() bool, hide bool) { s.leave, s.hide = f, hide }
 
 // Close implements net.Listener. Of what is at the path, it removes only what is its own.
 func (s *Socket) Close() error {
@@ -224,17 +228,26 @@ func (s *Socket) Close() error {
 			if s.lock != nil {
 				defer s.lock.Close()
 			}
-		default:
-			if s.thereLocked() {
-				// Before the listener ends: until then nobody takes it for left behind. What
-				// cannot be removed is replaced by the next one.
-				_ = os.Remove(s.path)
+			// Without the lock's file, only the socket can tell the next peer.
+			lockStays := s.lock != nil && isAt(s.path+lockSuffix, s.lock)
+			if s.hide && lockStays {
+				s.removeLocked()
 			}
+		default:
+			s.removeLocked()
 			defer unlockSocket(s.path, s.lock)
 		}
 	}
 	defer s.mu.Unlock()
 	return s.listener.Close()
+}
+
+// removeLocked removes the socket's file. The listener must still be open, so that no other peer
+// has taken the file for left behind, and replaced it.
+func (s *Socket) removeLocked() {
+	if s.thereLocked() {
+		_ = os.Remove(s.path) // The next peer replaces what cannot be removed.
+	}
 }
 
 // abstract says that a socket has a name and no file, as Linux has them. It ends with its

@@ -105,12 +105,32 @@ func TestLeftBehind(t *testing.T) {
 	over := false
 	for range 2 {
 		s = serve(t, path, "d")
-		s.Leave(func() bool { return !over })
+		s.Leave(func() bool { return !over }, false)
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
 		expect(!over, "after the next one was closed")
 		over = true
+	}
+}
+
+func TestAHiddenSocketIsLeftBehind(t *testing.T) {
+	system.NeedSocketFiles(t)
+	for _, lockDeleted := range []bool{false, true} {
+		path := socketPath(t)
+		s := serve(t, path, "a")
+		s.Leave(func() bool { return true }, true)
+		if lockDeleted {
+			remove(t, path+lockSuffix)
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+
+		_, err := os.Lstat(path)
+		if stays := err == nil; stays != lockDeleted || !LeftBehind(path) {
+			t.Errorf("lock deleted: %t; the socket stays: %t; LeftBehind: %t", lockDeleted, stays, LeftBehind(path))
+		}
 	}
 }
 
