@@ -84,6 +84,8 @@ func (r *acquireRequest) check() error {
 	switch {
 	case r.Wait != nil && *r.Wait < 0:
 		return errors.New("wait is negative")
+	case r.Try && r.Wait != nil && *r.Wait > 0:
+		return errors.New("try and wait contradict each other: use only one")
 	case r.Shared && r.Slots != nil:
 		return errors.New("shared and slots contradict each other: use only one")
 	case r.Take != nil && r.Slots == nil:

@@ -92,8 +92,10 @@ func refusal(err error) answer {
 	if skip, ok := errors.AsType[*conch.SkipError](err); ok { // The whole error has advice for Go.
 		return answer{Error: nameOf(skip), Message: skip.Error(), Key: skip.Key}
 	}
-	return answer{Error: nameOf(err), Message: secret.Hide(strings.TrimPrefix(err.Error(), "conch: "))}
+	return answer{Error: nameOf(err), Message: messageOf(err)}
 }
+
+func messageOf(err error) string { return secret.Hide(strings.TrimPrefix(err.Error(), "conch: ")) }
 
 // output writes answers. Its sender never waits for the program, which may be busy writing requests.
 type output struct {

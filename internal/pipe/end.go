@@ -1,50 +1,41 @@
 package pipe
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
+	"time"
 
+	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/cmdjob"
+	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/text/leadend"
 )
 
-// These are the reasons for the end of a promise. The program has either missed a renewal, or there was none.
-const (
-	programLate = "its program has not renewed it in time, and may have been frozen or blocked"
-	leaseLate   = "its lease was not renewed in time, so its program had to stop"
-)
-
-// whyExpired returns why the latest promise was not followed by another.
-func (h *hold) whyExpired() string {
-	if h.renewed != nil && !isClosed(h.renewed) {
-		return leaseLate
-	}
-	return programLate
-}
-
 // releaseRequest ends a hold under which work may have begun.
 type releaseRequest struct {
 	head
-	Of      uint64 `json:"of"`
-	Failure string `json:"failure"`
-	Lost    bool   `json:"lost"`
+	Of      uint64  `json:"of"`
+	Failure *string `json:"failure"`
+	Lost    bool    `json:"lost"`
 }
 
 func (r *releaseRequest) begin(s *server, _ *call) (work, error) {
 	h := s.holds[r.Of]
-	if h == nil || !h.granted {
+	if h == nil || h.stage == waiting {
 		return nil, errNoHold(r.Of)
 	}
 	delete(s.holds, r.Of)
 
-	switch {
+	switch why := h.whyExpired(); {
 	case h.expiry != nil:
 		return h.end(func() error { return h.expiry }), nil
 	case r.Lost:
-		return h.end(h.lose), nil
-	case h.completed: // A success that could not be recorded must not turn into a failure.
+		return h.end(func() error { return h.lose(why) }), nil
+	case h.stage == completed: // A success that could not be recorded must not turn into a failure.
 		return h.end(h.unlock), nil
 	}
 	return h.end(func() error { return h.release(r.Failure) }), nil
@@ -70,15 +61,8 @@ func (r *cancelRequest) begin(s *server, _ *call) (work, error) {
 	}
 	delete(s.holds, r.Of)
 
-	undo := func() error { return s.giveBack(h) }
-	isGivenBack := h.expiry != nil && !h.begun
-	if h.completed || isGivenBack {
-		undo = h.unlock
-	}
-	return h.end(func() error {
-		_ = undo() // A loss has not harmed work that has never begun.
-		return nil
-	}), nil
+	returnsAttempt := h.stage != completed
+	return h.end(func() error { return s.giveBack(h, returnsAttempt) }), nil
 }
 
 // end puts the last step of a hold in line. The caller holds the server's mutex, and must call the result.
@@ -87,59 +71,36 @@ func (h *hold) end(last func() error) work {
 	return h.inTurn(func() (answer, error) { return answer{}, last() })
 }
 
-// endUnasked ends a hold without a request of the program, unless its end has begun. The caller holds s.mu.
-func (s *server) endUnasked(h *hold, last func() error) {
-	if h.ending {
-		return
-	}
+// endUnasked is end without a request of the program. The caller holds the server's mutex.
+func (h *hold) endUnasked(last func() error) {
 	do := h.end(last)
-	s.running.Go(func() { _, _ = do() }) // Nobody waits for an answer.
+	go func() { _, _ = do() }() // Nobody waits for an answer.
 }
 
-// release ends a hold whose program has reported no success.
-func (h *hold) release(failure string) error {
+// release ends a hold whose program has reported no success. The failure may be nil.
+func (h *hold) release(failure *string) error {
 	if h.held.Key() != "" {
+		reason := "its program has released the lock without a result"
+		if failure != nil {
+			reason = *failure
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), reservation.StopTime)
 		defer cancel()
-		reason := errors.New(cmp.Or(failure, "its program has released the lock without a result"))
-		_ = h.held.Fail(ctx, reason) // Without a record, the run counts as a failure all the same.
+		_ = h.held.Fail(ctx, errors.New(reason)) // Without a record, the run counts as a failure all the same.
 	}
 
-	if h.leads && failure != "" && !isClosed(h.held.Asked()) {
+	if h.leads && failure != nil && !isClosed(h.held.Asked()) {
 		cmdjob.Explain(h.held, leadend.FunctionFailed, false)
 	}
 	return h.unlock()
 }
 
 // lose ends a hold whose work was cut short. A job is left without a result, so that its next run learns of that.
-func (h *hold) lose() error {
+func (h *hold) lose(why string) error {
 	if h.held.Context().Err() == nil { // Otherwise the peer knows a better reason.
-		cmdjob.Explain(h.held, h.whyExpired(), true)
+		cmdjob.Explain(h.held, why, true)
 	}
 	return h.unlock()
-}
-
-// giveBack ends a hold under which no work has begun, if the lock was acquired at all. A job's record becomes
-// what it was before.
-func (s *server) giveBack(h *hold) error {
-	if h.held == nil {
-		return nil
-	}
-	if h.held.Key() == "" || h.held.Context().Err() == nil {
-		cmdjob.UndoRun(h.held, h.held)
-		return h.unlock()
-	}
-
-	// The job's hold has ended, so the write needs another one.
-	_ = h.unlock() // This only repeats why it has ended.
-	ctx, cancel := context.WithTimeout(context.Background(), reservation.StopTime)
-	defer cancel()
-	again, err := s.Client.Mutex(h.held.Lock()).Lock(ctx)
-	if err != nil {
-		return err
-	}
-	cmdjob.UndoRun(h.held, again)
-	return again.Unlock()
 }
 
 func (h *hold) unlock() error {
@@ -147,4 +108,42 @@ func (h *hold) unlock() error {
 		h.timer.Stop()
 	}
 	return h.held.Unlock()
+}
+
+// giveBack ends a hold under which no work has begun, if the lock was acquired at all. It fails only if a job
+// does not get its attempt back, and may then be repeated.
+func (s *server) giveBack(h *hold, returnsAttempt bool) error {
+	if h.held == nil {
+		return nil
+	}
+
+	owesAttempt := returnsAttempt && h.held.Key() != "" && !h.undone
+	if owesAttempt && h.held.Context().Err() == nil {
+		h.undone = cmdjob.UndoRun(h.held)
+	}
+	_ = h.unlock() // A loss has not harmed work that has never begun.
+	if !owesAttempt || h.undone {
+		return nil
+	}
+
+	err := s.returnAttempt(h.held)
+	if err != nil {
+		err = fmt.Errorf("lock %q: the run of %q has not begun, but may keep its attempt: %s", h.held.Lock(), h.held.Key(), messageOf(err))
+		slog.Warn("conch: " + err.Error())
+	}
+	h.undone = err == nil
+	return err
+}
+
+// returnAttempt takes the lock of a job once more, after its hold has ended. Others may have changed the record
+// meanwhile, so the run is not taken out of it, but ends as a failure that costs no attempt.
+func (s *server) returnAttempt(ended *conch.Hold) error {
+	ctx, cancel := context.WithTimeout(context.Background(), reservation.StopTime)
+	defer cancel()
+
+	token := algo.Token(ended.Token())
+	return cmdjob.Edit(ctx, s.Client.Mutex(ended.Lock()), func(m *memo.Memo) {
+		m.ReturnAttempt(token)
+		_ = m.Fail(token, m.ClusterTime(time.Now()), 0, "its program has not begun the work") // A later run may have begun.
+	})
 }

@@ -1,6 +1,7 @@
 package pipe
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +11,7 @@ import (
 	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/virtual"
+	"github.com/conchlock/conch/view"
 )
 
 const job = `"lock":"x","once":"k"`
@@ -32,7 +34,7 @@ func TestOnlyCompleteMakesAJobDone(t *testing.T) {
 		"complete and release": {end: complete("release"), next: "DONE"},
 		"complete and cancel":  {end: complete("cancel"), next: "DONE"},
 		"release":              {end: release(""), next: "NO_ATTEMPTS", recorded: "without a result"},
-		"failure":              {end: release(`,"failure":"no paper\n` + strings.Repeat("ä", 500) + `"`), next: "NO_ATTEMPTS", recorded: "no paper"},
+		"failure":              {end: release(`,"failure":"no paper\n` + strings.Repeat("ä", 500) + `\ud83d"`), next: "NO_ATTEMPTS", recorded: "no paper"},
 		"loss":                 {end: release(`,"lost":true`), next: "NO_ATTEMPTS", unfinished: true},
 		"freeze":               {end: func(*program, uint64) { time.Sleep(2 * ttl) }, next: "NO_ATTEMPTS", unfinished: true},
 	} {
@@ -87,6 +89,11 @@ func TestCancelReturnsTheAttempt(t *testing.T) {
 	for name, before := range map[string]func(*conchtest.Cluster, *program){
 		"at once":           func(*conchtest.Cluster, *program) {},
 		"after the promise": func(*conchtest.Cluster, *program) { time.Sleep(2 * time.Minute) },
+		"during an outage": func(cluster *conchtest.Cluster, p *program) {
+			cluster.CutClient(p.client)
+			time.Sleep(ttl * 9 / 10) // The lease has not ended yet.
+			time.AfterFunc(3*time.Second, func() { cluster.HealClient(p.client) })
+		},
 		"after an outage": func(cluster *conchtest.Cluster, p *program) {
 			cluster.CutClient(p.client)
 			time.Sleep(2 * time.Minute)
@@ -101,14 +108,52 @@ func TestCancelReturnsTheAttempt(t *testing.T) {
 					p.must(`"op":"cancel","of":%d`, b.ID)
 
 					history, err := cluster.Peer("b").History(t.Context(), "x")
-					if err != nil || len(history.Runs) != 0 {
+					if err != nil || name == "at once" && len(history.Runs) != 0 {
 						t.Errorf("the record has %+v, %v", history.Runs, err)
 					}
-					p.hold(fields)
+					if p.hold(fields).Unfinished {
+						t.Error("a run that has never begun counts as unfinished")
+					}
 				})
 			})
 		}
 	}
+}
+
+func TestCancelRepeatsAnUndoThatHasFailed(t *testing.T) {
+	inCluster(t, func(t *testing.T, cluster *conchtest.Cluster, p *program) {
+		grant := p.must(`"op":"acquire",%s`, job)
+		cluster.CutClient(p.client)
+		time.Sleep(time.Minute)
+		cluster.HealClient(p.client)
+
+		p.must(`"op":"cancel","of":%d`, grant.ID)
+		p.hold(job)
+	})
+}
+
+func TestCancelSaysThatTheAttemptStaysUsed(t *testing.T) {
+	inCluster(t, func(t *testing.T, cluster *conchtest.Cluster, p *program) {
+		b := p.hold(job)
+		lockAt(t, cluster.Peer("b"), "x")
+		if a := p.expect("FAILED", `"op":"cancel","of":%d`, b.ID); !strings.Contains(a.Message, "may keep its attempt") {
+			t.Errorf("got %+v", a)
+		}
+	})
+}
+
+func TestLateCancelKeepsWhatOthersHaveWritten(t *testing.T) {
+	inCluster(t, func(t *testing.T, cluster *conchtest.Cluster, p *program) {
+		const older = `"lock":"x","once":"older"`
+		p.must(`"op":"release","of":%d`, p.hold(older).ID)
+		b := p.hold(job)
+		if _, err := cluster.Peer("b").Forget(t.Context(), "x", 0, "older", conch.Request{By: "ops", Reason: "again"}); err != nil {
+			t.Fatal(err)
+		}
+
+		p.must(`"op":"cancel","of":%d`, b.ID)
+		p.hold(older)
+	})
 }
 
 func TestLateCancelLeavesALaterRunAlone(t *testing.T) {
@@ -188,7 +233,7 @@ func TestHungDiskDoesNotKeepTheLockOfAFrozenProgram(t *testing.T) {
 		defer setDisks(cluster, virtual.NoFault)
 
 		frozen := time.Now()
-		p.expect("LOST", `"op":"setNote","of":%d,"note":"1"`, b.ID)
+		p.expect("TIMEOUT", `"op":"setNote","of":%d,"note":"1"`, b.ID)
 		if took := (<-rival(t, cluster.Peer("b"), "x")).Sub(frozen); took > ttl*3/2 {
 			t.Errorf("the next holder waited %s", took)
 		}
@@ -244,6 +289,41 @@ func TestEndOfInputIsACrash(t *testing.T) {
 		}
 		if b.Key != "" {
 			startProgram(t, cluster, "b").expect("NO_ATTEMPTS", `"op":"acquire",%s`, fields)
+		}
+	})
+}
+
+func TestSlowCallDoesNotKeepTheLocksOfADeadProgram(t *testing.T) {
+	inCluster(t, func(t *testing.T, cluster *conchtest.Cluster, p *program) {
+		b := p.hold(job)
+		lockAt(t, cluster.Peer("b"), "x")
+		lead := p.hold(`"lock":"lead","leader":true`)
+		entered := rival(t, cluster.Peer("b"), "lead")
+		p.send(`"op":"cancel","of":%d`, b.ID) // It waits for the job's lock.
+
+		died := time.Now()
+		p.exit()
+		if next := <-entered; next.Before(lead.deadline) || next.Sub(died) > ttl*3/2 {
+			t.Errorf("the next leader entered after %s", next.Sub(died))
+		}
+		list, err := cluster.Client("b").Holds(t.Context(), view.HoldsQuery{Lock: "lead"})
+		if err != nil || !slices.ContainsFunc(list.Holds, func(h view.Hold) bool { return h.Explain() == "lost: its program died" }) {
+			t.Errorf("got %+v, %v", list.Holds, err)
+		}
+	})
+}
+
+func TestEndOfInputLetsWritesFinish(t *testing.T) {
+	inCluster(t, func(t *testing.T, cluster *conchtest.Cluster, p *program) {
+		env.Open(cluster).Delay(5*time.Millisecond, 5*time.Millisecond)
+		p.hold(`"lock":"other"`)
+		b := p.hold(job)
+		calls := []uint64{p.send(`"op":"setNote","of":%d,"note":"n"`, b.ID), p.send(`"op":"complete","of":%d`, b.ID), p.send(`"op":"release","of":%d`, b.ID)}
+		p.exit()
+		for _, id := range calls {
+			if a := p.await(id); a.Error != "" {
+				t.Errorf("got %+v", a)
+			}
 		}
 	})
 }

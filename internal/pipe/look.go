@@ -28,8 +28,13 @@ func (r *noteRequest) begin(s *server, c *call) (_ work, err error) {
 	}
 
 	if r.Lock != nil {
-		return func() (answer, error) { return noteAnswer(s.Client.Note(c.ctx, *r.Lock, 0)) }, checkName(*r.Lock)
+		err = checkName(*r.Lock)
+		if err != nil {
+			return nil, err
+		}
+		return func() (answer, error) { return noteAnswer(s.Client.Note(c.ctx, *r.Lock, 0)) }, nil
 	}
+
 	c.of, err = s.holdOf(*r.Of)
 	if err != nil {
 		return nil, err
@@ -57,6 +62,11 @@ type leaderRequest struct {
 var errChanged = errors.New("the leader has changed")
 
 func (r *leaderRequest) begin(s *server, c *call) (work, error) {
+	err := checkName(r.Lock)
+	if err != nil {
+		return nil, err
+	}
+
 	c.waits = r.Seen != ""
 	return func() (a answer, _ error) {
 		err := s.Client.WatchLeader(c.ctx, r.Lock, func(leader view.Holder) error {
@@ -70,7 +80,7 @@ func (r *leaderRequest) begin(s *server, c *call) (work, error) {
 			return a, nil
 		}
 		return answer{}, err
-	}, checkName(r.Lock)
+	}, nil
 }
 
 func leaderAnswer(h view.Holder) answer {

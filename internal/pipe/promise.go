@@ -9,6 +9,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/lease"
+	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/sys/clock"
 )
@@ -40,7 +41,7 @@ func (s *server) grant(c *call, h *hold, held *conch.Hold, isCheap bool, err err
 
 	now := s.Clock()
 	a := answer{Lock: held.Lock(), Token: uint64(held.Token()), Lowest: uint64(held.Lowest()), Key: held.Key(), Unfinished: held.Unfinished()}
-	h.granted, h.ends = true, now.Add(confirmTime)
+	h.stage, h.ends = granted, now.Add(confirmTime)
 	if isCheap && now.Sub(c.read) < shortWait {
 		a.Valid = s.promise(c, h)
 	}
@@ -58,7 +59,7 @@ func (s *server) promise(c *call, h *hold) int64 {
 	left := algo.Duration(time.Until(h.held.Deadline()))
 	ends := s.Clock().Add(left)
 
-	h.begun, h.ends = true, max(h.ends, ends)
+	h.stage, h.ends = max(h.stage, promised), max(h.ends, ends)
 	valid := before.Add(left).Sub(c.read)
 	return max(0, time.Duration(valid-max(valid/slowClock, lease.Margin(valid))).Milliseconds())
 }
@@ -132,25 +133,44 @@ func (s *server) expire(h *hold) {
 		return
 	}
 
-	loss := context.Cause(h.held.Context())
-	if !errors.Is(loss, conch.ErrLost) {
-		loss = fault.Lost("%s", h.whyExpired())
-	}
-
 	// A note on a hung disk would delay the release.
 	for _, c := range s.calls {
 		if c.of == h {
-			c.cancel(loss)
+			c.cancel(errNoteLate)
 		}
 	}
-
 	if h.ending {
 		return
 	}
-	h.expiry = loss
-	if h.begun {
-		s.endUnasked(h, h.lose)
-	} else {
-		s.endUnasked(h, func() error { return s.giveBack(h) })
+
+	why := h.whyExpired()
+	if s.inputEnded {
+		why = locker.ProgramDied
 	}
+	h.expiry = context.Cause(h.held.Context())
+	if !errors.Is(h.expiry, conch.ErrLost) {
+		h.expiry = fault.Lost("%s", why)
+	}
+
+	if h.stage == granted {
+		h.endUnasked(func() error { return s.giveBack(h, true) })
+	} else {
+		h.endUnasked(func() error { return h.lose(why) })
+	}
+}
+
+var errNoteLate = fault.Errorf(context.DeadlineExceeded, "the voters have not answered before the deadline of the hold")
+
+// These are the reasons for the end of a promise. The program has either missed a renewal, or there was none.
+const (
+	programLate = "its program has not renewed it in time, and may have been frozen or blocked"
+	leaseLate   = "its lease was not renewed in time, so its program had to stop"
+)
+
+// whyExpired returns why the latest promise was not followed by another. The caller holds the server's mutex.
+func (h *hold) whyExpired() string {
+	if h.renewed != nil && !isClosed(h.renewed) {
+		return leaseLate
+	}
+	return programLate
 }

@@ -175,7 +175,9 @@ func TestKeepTellsOfAForcedEndAtOnce(t *testing.T) {
 		b := p.hold(`"lock":"x"`)
 		sent := time.Now()
 		id := p.send(`"op":"keep","of":%d`, b.ID)
-		go func() { _, _ = cluster.Peer("b").EndAnyHold(t.Context(), "x", conch.Request{By: "ops", Reason: "stuck"}) }()
+		go func() {
+			_, _ = cluster.Peer("b").EndAnyHold(t.Context(), "x", conch.Request{By: "ops", Reason: "stuck"})
+		}()
 
 		if a := p.await(id); a.Error != "LOST" || !strings.Contains(a.Message, "stuck") || time.Since(sent) > 100*time.Millisecond {
 			t.Errorf("after %s: %+v", time.Since(sent), a)
@@ -191,7 +193,7 @@ func TestHistorySaysWhyAHoldHasEnded(t *testing.T) {
 	}{
 		"freeze":  {func(*program, *belief) { time.Sleep(2 * ttl) }, "lost: " + programLate},
 		"lost":    {func(p *program, b *belief) { p.must(`"op":"release","of":%d,"lost":true`, b.ID) }, "lost: "},
-		"failure": {func(p *program, b *belief) { p.must(`"op":"release","of":%d,"failure":"secret"`, b.ID) }, "the leader's function failed"},
+		"failure": {func(p *program, b *belief) { p.must(`"op":"release","of":%d,"failure":""`, b.ID) }, "the leader's function failed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, func(t *testing.T, cluster *conchtest.Cluster, p *program) {

@@ -59,7 +59,8 @@ var errNull = errors.New("it is null: give it a value, or leave the field out")
 
 var (
 	// strict refuses whatever a call would ignore. A job whose key is ignored runs at every start.
-	strict = json.JoinOptions(json.RejectUnknownMembers(true), json.WithUnmarshalers(json.UnmarshalFromFunc(refuseNull)))
+	strict           = json.JoinOptions(json.RejectUnknownMembers(true), json.WithUnmarshalers(json.UnmarshalFromFunc(refuseNull)))
+	strictButForText = json.JoinOptions(strict, jsontext.AllowInvalidUTF8(true))
 	// lenient finds the head of a line that strict refuses, so that the error reaches its caller.
 	lenient = json.JoinOptions(jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
 )
@@ -88,7 +89,11 @@ func parse(line []byte) (id uint64, _ request, _ error) {
 	if r == nil {
 		return h.ID, nil, fault.Errorf(errUnsupported, "conch %s does not know the call %.40q", release.Number, h.Op)
 	}
-	err = json.Unmarshal(line, r, strict)
+	options := strict
+	if h.Op == "release" { // A failure that was cut inside a character must not keep the lock held.
+		options = strictButForText
+	}
+	err = json.Unmarshal(line, r, options)
 	if err != nil {
 		return h.ID, nil, unreadable(h.Op, err)
 	}

@@ -38,6 +38,7 @@ var wrongRequests = []struct{ fields, name, says string }{
 	{`"op":"acquire","lock":"y","wait":"500"`, "INVALID", "is no duration"},
 	{`"op":"acquire","lock":"y","wait":1e300`, "INVALID", "is no duration"},
 	{`"op":"acquire","lock":"y","wait":-1`, "INVALID", "negative"},
+	{`"op":"acquire","lock":"y","wait":5000,"try":true`, "INVALID", "contradict"},
 	{`"op":"acquire","lock":"y","lease":0`, "INVALID", "0s"},
 	{`"op":"acquire","lock":"y","lease":"2s"`, "LEASE_LENGTH", "20s"},
 	{`"op":"acquire","lock":"y","lease":"1m","leader":true`, "INVALID", "leader"},

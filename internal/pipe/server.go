@@ -53,11 +53,13 @@ type Config struct {
 type server struct {
 	Config
 	out     *output
-	running sync.WaitGroup // calls without an answer, and holds that are being given back
+	running sync.WaitGroup // calls without an answer; after the end of the input, also the turns of holds
 
 	mu    sync.Mutex
 	calls map[uint64]*call // those without an answer
 	holds map[uint64]*hold // by the ID of their acquire, from its line until that of release or cancel
+
+	inputEnded bool
 }
 
 // call is a request that has no answer yet.
@@ -174,22 +176,28 @@ func (s *server) finish() {
 }
 
 // stop gives back the locks under which no work can have begun, and reports whether there are others. Those
-// stay held, because the program's children and requests can outlive it.
+// stay held until their promises end, because the program's children and requests can outlive it.
 func (s *server) stop() (crashed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, h := range s.holds {
-		if h.begun && !h.ending {
-			h.ending, crashed = true, true
-		}
-		s.endUnasked(h, func() error { return s.giveBack(h) })
-	}
-
-	// After a crash, nobody reads an answer, and the locks would be renewed until the last one is ready.
+	s.inputEnded = true
 	for _, c := range s.calls {
-		if c.waits || crashed {
+		if c.waits {
 			c.cancel(errCanceled)
 		}
+	}
+
+	for _, h := range s.holds {
+		switch {
+		case h.ending:
+		case h.stage >= promised:
+			crashed = true
+		default:
+			h.endUnasked(func() error { return s.giveBack(h, true) })
+		}
+
+		lastTurn := h.lastTurn
+		s.running.Go(func() { <-lastTurn })
 	}
 	return crashed
 }

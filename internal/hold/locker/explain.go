@@ -4,6 +4,9 @@ package locker
 // The history stores this text, and alerts compare it, so its wording cannot change.
 const PeerStopping = "its peer is stopping"
 
+// ProgramDied is the reason for a hold whose program has ended without releasing it.
+const ProgramDied = "its program died"
+
 // Ending says why a hold ends, for the history.
 type Ending struct {
 	Reason string
