@@ -1,10 +1,10 @@
 import { Invalid } from "./errors.ts";
 
-/** Milliseconds, or a text such as "90s" or "1h30m". */
+/** Milliseconds, or a text such as "90s", "1h30m" or "7d". */
 export type Duration = number | `${number}${string}`;
 
-const UNITS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
-const PART = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h)/gy;
+const UNITS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const PART = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h|d)/gy;
 
 /** Returns the length of an option's duration. It throws `Invalid` if that is none, or is negative. */
 export function milliseconds(option: string, duration: Duration): number {
@@ -13,7 +13,7 @@ export function milliseconds(option: string, duration: Duration): number {
   throw new Invalid(`the option ${option} is ${duration}: use milliseconds from 0, or a text such as "5m"`);
 }
 
-/** Reads a duration as Go does, and returns NaN if that fails. */
+/** Reads a duration as the conch command does, and returns NaN if that fails. */
 function parse(text: string): number {
   if (text === "0") return 0;
 

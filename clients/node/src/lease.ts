@@ -2,6 +2,7 @@ import type { AskedBy } from "./api.ts";
 import { now } from "./clock.ts";
 import { ConchError } from "./errors.ts";
 import { type Dependent, type Pipe, RENEWAL_DELAY } from "./pipe.ts";
+import { askedByOf } from "./protocol.ts";
 import { LONGEST_DELAY, clearTimeout, setTimeout } from "./timers.ts";
 
 /** The cause of a loss that the program has found by its own clock. */
@@ -75,12 +76,12 @@ export class Lease implements Dependent {
     this.#watchDeadline();
     while (!this.#hasEnded) {
       const sent = now();
-      const { valid = 0, askedBy, reason } = await this.#pipe.call({ op: "keep", of: this.#id });
-      this.#deadline = Math.max(this.#deadline, sent + valid);
+      const answer = await this.#pipe.call({ op: "keep", of: this.#id });
+      this.#deadline = Math.max(this.#deadline, sent + (answer.valid ?? 0));
       this.#watchDeadline();
 
-      const isAsked = askedBy !== undefined || reason !== undefined;
-      if (isAsked) this.#events.onAsked({ by: askedBy ?? "", reason: reason ?? "" });
+      const askedBy = askedByOf(answer);
+      if (askedBy) this.#events.onAsked(askedBy);
     }
   }
 

@@ -1,5 +1,6 @@
-// The lines that the package exchanges with `conch pipe`.
+// The lines that the package exchanges with `conch pipe`. The page docs/pipe.md describes them.
 
+import type { AskedBy } from "./api.ts";
 import * as errors from "./errors.ts";
 
 /** The child refuses a line that has more bytes than this. */
@@ -68,6 +69,12 @@ export function decode(line: string): Answer | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Returns the request to release that an answer of `keep` reports. Only one answer has it. */
+export function askedByOf({ askedBy, reason }: Answer): AskedBy | undefined {
+  if (askedBy === undefined && reason === undefined) return undefined;
+  return { by: askedBy ?? "", reason: reason ?? "" };
 }
 
 /** Returns the error of an answer, or undefined if the call has succeeded. */

@@ -1,12 +1,13 @@
 // Gets a grant that is fresh enough to begin work under it.
 
+import type { AskedBy } from "./api.ts";
 import { now } from "./clock.ts";
 import { Lost, NotAcquired } from "./errors.ts";
 import { HeldLock } from "./hold.ts";
 import { refuseNested } from "./nesting.ts";
 import type { LockOptions } from "./options.ts";
 import type { Pipe } from "./pipe.ts";
-import type { Answer } from "./protocol.ts";
+import { type Answer, askedByOf } from "./protocol.ts";
 import type { Session } from "./session.ts";
 import { nextTurn } from "./timers.ts";
 import type { Wait } from "./wait.ts";
@@ -28,6 +29,7 @@ export interface Claim {
 interface Term {
   sent: number;
   valid: number;
+  askedBy?: AskedBy | undefined;
 }
 
 /**
@@ -59,7 +61,12 @@ export async function take<T>(
       void pipe.cancel(grant.id);
       throw error;
     }
-    if (isFresh(term)) return begin(new HeldLock(pipe, grant, term.sent + term.valid, session));
+
+    if (isFresh(term)) {
+      const hold = new HeldLock(pipe, grant, term.sent + term.valid, session);
+      if (term.askedBy) hold.onAsked(term.askedBy);
+      return begin(hold);
+    }
 
     // The next request must not overtake the return of a job's attempt.
     await wait.until(pipe.cancel(grant.id));
@@ -74,9 +81,9 @@ export async function take<T>(
 async function confirm(pipe: Pipe, grant: Answer, wait: Wait, ownTurn: boolean): Promise<Term> {
   const sent = now();
   try {
-    const { valid = 0 } = await pipe.call({ op: "keep", of: grant.id }, wait);
+    const answer = await pipe.call({ op: "keep", of: grant.id }, wait);
     if (ownTurn) await nextTurn();
-    return { sent, valid };
+    return { sent, valid: answer.valid ?? 0, askedBy: askedByOf(answer) };
   } catch (error) {
     const hasExpired = error instanceof Lost && !wait.stopped;
     if (hasExpired) return { sent, valid: 0 };

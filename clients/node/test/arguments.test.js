@@ -18,7 +18,7 @@ for (const [name, slip] of Object.entries({
   "an endless lease": (locks) => locks.lock("a", { lease: Infinity }, work),
   "a negative wait": (locks) => locks.lock("a", { wait: -1 }, work),
   "a wait without a unit": (locks) => locks.lock("a", { wait: "5" }, work),
-  "a wait with a wrong unit": (locks) => locks.lock("a", { wait: "1h5d" }, work),
+  "a wait with a wrong unit": (locks) => locks.lock("a", { wait: "1h5x" }, work),
   "a controller for a signal": (locks) => locks.lock("a", { signal: new AbortController() }, work),
   "a signal for the options": (locks) => locks.lock("a", new AbortController().signal, work),
   "options after the work": (locks) => locks.lock("a", work, { once: "k" }),
@@ -46,14 +46,14 @@ test("options reach the child, also from a getter", async () => {
   class Nightly {
     lease = "5m";
     label = undefined;
-    wait = "1h0.5m";
+    wait = "1d1h0.5m";
     get once() {
       return "k";
     }
   }
   await begin(newClient().acquire("a", new Nightly()));
   const { id: _, ...request } = child().last("acquire");
-  assert.deepEqual(request, { op: "acquire", lock: "a", lease: "5m", once: "k", wait: 3_630_000 });
+  assert.deepEqual(request, { op: "acquire", lock: "a", lease: "5m", once: "k", wait: 90_030_000 });
 });
 
 test("an undefined note does not erase the note", async () => {

@@ -18,6 +18,12 @@ test("the death of the child ends its holds and calls, and the next call starts 
   assert.equal(starts(), 2);
 });
 
+test("any number of calls share one child", async () => {
+  const locks = newClient();
+  for (const name of ["a", "b", "c"]) await acquire(locks, name);
+  assert.equal(starts(), 1);
+});
+
 test("a frozen child is killed after ten ticks", async () => {
   const outcome = await begin(newClient().acquire("a"));
   await pass(9000);
@@ -107,6 +113,13 @@ test("the credential is in no argument of the child", async () => {
   await begin(newClient({ credential: "swordfish" }).ready());
   assert.doesNotMatch(child().args.join(" "), /swordfish/);
   assert.equal(child().env.CONCH_CREDENTIAL, "swordfish");
+});
+
+test("an argument of a program from --eval is in no argument of the child", async (t) => {
+  t.mock.property(process, "execArgv", ["-e", "program"]);
+  t.mock.property(process, "argv", ["node", "swordfish"]);
+  await begin(newClient().ready());
+  assert.deepEqual(child().args, ["pipe", "--program=node"]);
 });
 
 test("an error without a class keeps its code", async () => {

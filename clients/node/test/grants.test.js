@@ -15,6 +15,14 @@ test("a grant without a promise is confirmed before the work", async () => {
   assert.deepEqual(work, [4000]);
 });
 
+test("a request to release that comes with the confirmation is passed on", async () => {
+  const outcome = await begin(newClient().acquire("a"));
+  await child().grant({ valid: undefined });
+  await child().answer("keep", { valid: 4000, askedBy: "an operator", reason: "maintenance" });
+  assert.equal(outcome.value.asked.aborted, true);
+  assert.deepEqual(outcome.value.askedBy, { by: "an operator", reason: "maintenance" });
+});
+
 for (const [name, run] of Object.entries({
   lock: (locks, lock, work) => locks.lock(lock, work),
   acquire: async (locks, lock, work) => work(await locks.acquire(lock)),

@@ -79,7 +79,9 @@ test("a refused renewal is a loss", async () => {
   assert.throws(() => hold.check(), { name: "Lost", message: 'lock "a": an operator has ended it' });
 });
 
-test("a suspend ends a hold, and a step of the wall clock does not", { skip: process.platform !== "linux" }, async () => {
+const onLinux = { skip: process.platform !== "linux" };
+
+test("a suspend ends a hold, and a step of the wall clock does not", onLinux, async () => {
   const hold = await acquire(newClient(), "a");
   for (const change of [3_600_000, -7_200_000]) {
     setWallClock(change);
