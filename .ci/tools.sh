@@ -149,6 +149,14 @@ need_servers() {
 	printf '%s.*\n' "${packages[@]/=/==}" | xargs "$dir/bin/pip" install -q pytest 'celery[redis]'
 }
 
+# need_node_package demands Node.js 26, and installs the tools of clients/node. Debian's Node.js is too old.
+need_node_package() {
+	node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' 2>/dev/null && has npm ||
+		{ echo "clients/node needs Node.js 26 or later: put node and npm into PATH"; return 1; }
+	need pgrep procps
+	(cd "$root/clients/node" && alone npm ci --prefer-offline --ignore-scripts)
+}
+
 # need_test_tools provides the programs without which tests of the main module skip themselves.
 need_test_tools() {
 	need curl

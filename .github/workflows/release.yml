@@ -20,6 +20,10 @@ jobs:
           go-version: "1.27"
           check-latest: true
           cache: false # A release uses nothing that another run has stored.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+          package-manager-cache: false
       - run: sudo apt-get update && sudo apt-get install --yes python3-pip python3-setuptools python3-wheel
       - run: go run -C packaging/release . -publish
         env:

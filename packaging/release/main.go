@@ -6,9 +6,9 @@
 // With -here, it makes only the files for this machine's system and processor.
 //
 // With -publish, it makes the files that the workflow Release attaches to a tag, which include the
-// wheel of the Python package. The checkout must be exactly the commit with the version's tag, and
+// packages for Python and Node.js. The checkout must be exactly the commit with the version's tag, and
 // the adapters must require its code. The interpreter that $PYTHON names, or else python3, must have
-// pip, setuptools and wheel.
+// pip, setuptools and wheel, and $PATH must have Node.js 26 with npm.
 //
 // The version is the one that conch version prints, with or without a tag. The same commit and
 // the same version of Go give the same files, on any machine.
@@ -38,7 +38,7 @@ var targets = []target{
 // order says which files to make.
 type order struct {
 	targets []target
-	publish bool // The commit must have its tag, and the files include the wheel.
+	publish bool // The commit must have its tag, and the files include the clients' packages.
 }
 
 func main() {
@@ -98,7 +98,7 @@ func release(root, dir string, wanted order) error {
 		if err := checkAdapters(root); err != nil {
 			return err
 		}
-		if err := writeWheel(root, dir, filepath.Join(work, "python"), v); err != nil {
+		if err := writeClients(root, dir, filepath.Join(work, "source"), v); err != nil {
 			return err
 		}
 	}

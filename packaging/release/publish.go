@@ -64,9 +64,9 @@ func checkAdapters(root string) error {
 	return nil
 }
 
-// writeWheel builds the wheel of the Python package, and writes it to dir. It builds in work, a new
-// folder, because setuptools leaves files beside the source and would pack stale ones again.
-func writeWheel(root, dir, work string, v version) error {
+// writeClients builds the packages for Python and Node.js, and writes them to dir. It builds in work, a
+// new folder, because their tools leave files beside the source and would pack stale ones again.
+func writeClients(root, dir, work string, v version) error {
 	work, err := filepath.Abs(work)
 	if err != nil {
 		return err
@@ -75,9 +75,35 @@ func writeWheel(root, dir, work string, v version) error {
 		return err
 	}
 
+	if err := writeWheel(filepath.Join(work, "clients", "python"), dir, v); err != nil {
+		return err
+	}
+	return writeNodePackage(filepath.Join(work, "clients", "node"), dir)
+}
+
+// writeNodePackage compiles the package for Node.js in source, and packs it into dir.
+func writeNodePackage(source, dir string) error {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+
+	for _, args := range [][]string{{"ci", "--prefer-offline", "--ignore-scripts"}, {"run", "build"}, {"pack", "--ignore-scripts", "--pack-destination", dir}} {
+		cmd := exec.Command("npm", args...)
+		cmd.Dir = source
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("cannot build the package for Node.js, which needs Node.js 26: npm %s: %w\n%s", args[0], err, out)
+		}
+	}
+	return nil
+}
+
+// writeWheel builds the wheel of the Python package in source, and writes it to dir.
+func writeWheel(source, dir string, v version) error {
 	python := cmp.Or(os.Getenv("PYTHON"), "python3")
 	cmd := exec.Command(python, "-m", "pip", "--isolated", "wheel", "--no-index", "--no-build-isolation", "--no-cache-dir",
-		"--wheel-dir", dir, filepath.Join(work, "clients", "python"))
+		"--wheel-dir", dir, source)
 	cmd.Env = append(os.Environ(), fmt.Sprint("SOURCE_DATE_EPOCH=", v.time.Unix()))
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -9,11 +9,14 @@ import (
 	"testing"
 )
 
-// The files to publish come only from the tagged commit, and include a wheel that works.
+// The files to publish come only from the tagged commit, and include clients that work.
 func TestPublish(t *testing.T) {
 	python := cmp.Or(os.Getenv("PYTHON"), "python3")
 	if err := exec.Command(python, "-c", "import setuptools, wheel, pip").Run(); err != nil {
 		t.Skipf("%s lacks pip, setuptools or wheel: %v", python, err)
+	}
+	if _, err := exec.LookPath("npm"); err != nil {
+		t.Skip("npm is not installed")
 	}
 	root, wanted := checkout(t), order{publish: true}
 	refused := func(want string) {
@@ -35,10 +38,10 @@ func TestPublish(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const wheel = "conchlock-1.2.3-py3-none-any.whl"
+	const wheel, tarball = "conchlock-1.2.3-py3-none-any.whl", "conchlock-1.2.3.tgz"
 	sums := read(t, first, "checksums.txt")
-	if !strings.Contains(sums, wheel) || sums != read(t, second, "checksums.txt") {
-		t.Errorf("the checksums lack the wheel, or differ from those of a second build:\n%s", sums)
+	if !strings.Contains(sums, wheel) || !strings.Contains(sums, tarball) || sums != read(t, second, "checksums.txt") {
+		t.Errorf("the checksums lack a client, or differ from those of a second build:\n%s", sums)
 	}
 	run(t, first, "sha256sum", "--check", "--strict", "checksums.txt")
 
@@ -46,6 +49,12 @@ func TestPublish(t *testing.T) {
 	run(t, first, python, "-m", "pip", "--isolated", "install", "--no-index", "--target", site, wheel)
 	if said := run(t, site, python, "-c", "import conch; print(conch.__version__, end='')"); said != "1.2.3" {
 		t.Errorf("the installed package has the version %q", said)
+	}
+
+	project := t.TempDir()
+	run(t, project, "npm", "install", "--offline", "--no-audit", "--prefix", project, filepath.Join(first, tarball))
+	if said := run(t, project, "node", "--print", `typeof require("conchlock").Conch`); said != "function\n" {
+		t.Errorf("the installed package exports Conch as %q", said)
 	}
 
 	t.Setenv("PYTHON", filepath.Join(site, "missing"))

@@ -68,7 +68,7 @@ func checkoutAs(t *testing.T, number string) string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name == commandFile || name == wheelFile {
+		if name == commandFile || name == wheelFile || name == npmFile {
 			text = []byte(strings.Replace(string(text), `"`+ownNumber(t)+`"`, `"`+number+`"`, 1))
 		}
 		to := filepath.Join(root, name)
