@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/lock/background"
 	"github.com/conchlock/conch/cmd/conch/peer"
+	"github.com/conchlock/conch/cmd/conch/pipe"
 	"github.com/conchlock/conch/cmd/conch/setup"
 )
 
@@ -29,7 +30,7 @@ func program() *cobra.Command {
 	root := &cobra.Command{Use: "conch"}
 	root.AddCommand(setup.Init(peer.Run), peer.Command(), peer.ConfigCommand(), Lock(), Hold(), Lead(), ask.Leader(), ask.Status(), ask.Locks(), ask.Why(), ask.Peers(), ask.Ask(), ask.Unlock(), ask.UI())
 	root.AddCommand(ask.Jobs(), ask.Note(), ask.Backup(), ask.Restore(), ask.Voters(), ask.Invite(), ask.Remove(), ask.Leave())
-	root.AddCommand(Acquire(), Renew(), Release())
+	root.AddCommand(Acquire(), Renew(), Release(), pipe.Command())
 	return root
 }
 
