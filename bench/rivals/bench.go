@@ -3,7 +3,10 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -17,8 +20,8 @@ type bench struct {
 // distance is what is measured with one round trip between the sites.
 type distance struct {
 	trip     time.Duration
-	repeated []scenario // These run in every round.
-	last     []scenario // These run once, because they leave a cluster changed.
+	repeated []string // These scenarios run in every round.
+	last     []string // These run once, because they leave a cluster changed.
 
 	floor    []float64 // A round trip took so many nanoseconds in each turn.
 	clusters []*cluster
@@ -27,16 +30,59 @@ type distance struct {
 // scenario measures one or more figures of a cluster.
 type scenario func(b *bench, c *cluster, round int) error
 
+// scenarios has the names by which a distance and the flag -scenarios choose them.
+var scenarios = map[string]scenario{
+	"first":     (*bench).first,
+	"again":     (*bench).again,
+	"brief":     (*bench).brief,
+	"rested":    (*bench).rested,
+	"try":       (*bench).try,
+	"contended": (*bench).contended,
+	"spread":    (*bench).spread,
+	"shared":    (*bench).shared,
+	"crash":     (*bench).crash,
+	"crowd":     large(crowdRate, (*bench).crowd),
+	"upkeep":    large(upkeepHeld, (*bench).upkeep),
+	"readers":   large(readerWait, (*bench).readers),
+}
+
+func scenarioNames() string { return strings.Join(slices.Sorted(maps.Keys(scenarios)), ", ") }
+
 func distances() []*distance {
-	apart := []scenario{(*bench).first, (*bench).rested, (*bench).try}
+	apart := []string{"first", "rested", "try"}
 	return []*distance{
 		{
-			repeated: []scenario{(*bench).first, (*bench).again, (*bench).brief, (*bench).rested, (*bench).contended, (*bench).spread},
-			last:     []scenario{(*bench).crash, large(crowdRate, (*bench).crowd)},
+			repeated: []string{"first", "again", "brief", "rested", "contended", "spread", "shared"},
+			last:     []string{"crash", "crowd"},
 		},
-		{trip: time.Millisecond, repeated: apart, last: []scenario{large(upkeepHeld, (*bench).upkeep)}},
-		{trip: 40 * time.Millisecond, repeated: apart, last: []scenario{large(readerWait, (*bench).readers)}},
+		{trip: time.Millisecond, repeated: apart, last: []string{"upkeep"}},
+		{trip: 40 * time.Millisecond, repeated: apart, last: []string{"readers"}},
 	}
+}
+
+// choose returns the distances with a round trip, or all if trip is negative. If there are names,
+// it keeps only those scenarios.
+func choose(trip time.Duration, names []string) ([]*distance, error) {
+	for _, name := range names {
+		if scenarios[name] == nil {
+			return nil, fmt.Errorf("-scenarios: no scenario is called %q: use %s", name, scenarioNames())
+		}
+	}
+	all := slices.DeleteFunc(distances(), func(d *distance) bool { return trip >= 0 && d.trip != trip })
+	if len(all) == 0 {
+		return nil, fmt.Errorf("-apart %v: use 0, 1ms or 40ms", trip)
+	}
+
+	unwanted := func(name string) bool { return len(names) > 0 && !slices.Contains(names, name) }
+	for _, d := range all {
+		d.repeated = slices.DeleteFunc(slices.Clone(d.repeated), unwanted)
+		d.last = slices.DeleteFunc(d.last, unwanted)
+	}
+	all = slices.DeleteFunc(all, func(d *distance) bool { return len(d.repeated)+len(d.last) == 0 })
+	if len(all) == 0 {
+		return nil, fmt.Errorf("none of these scenarios runs %v apart: leave out -apart", trip)
+	}
+	return all, nil
 }
 
 // measure starts all services and runs them in turns, so that a slow minute of the machine
@@ -74,7 +120,7 @@ func (b *bench) measure(d *distance) error {
 }
 
 // turns gives each service one turn, and measures the floor before each.
-func (b *bench) turns(d *distance, f *distantFloor, scenarios []scenario, round int) error {
+func (b *bench) turns(d *distance, f *distantFloor, names []string, round int) error {
 	for _, c := range d.clusters {
 		fmt.Fprintf(os.Stderr, "%v apart, turn %d of %d: %s\n", d.trip, round+1, b.rounds+1, c.name)
 		trip, err := f.roundTrip()
@@ -82,8 +128,8 @@ func (b *bench) turns(d *distance, f *distantFloor, scenarios []scenario, round 
 			return err
 		}
 		d.floor = append(d.floor, float64(trip))
-		for _, s := range scenarios {
-			if err := s(b, c, round); err != nil {
+		for _, name := range names {
+			if err := scenarios[name](b, c, round); err != nil {
 				return fmt.Errorf("%s: %w", c.name, err)
 			}
 		}

@@ -187,6 +187,10 @@ type conchClient struct {
 	options []conch.Option
 }
 
+func (c conchClient) Share(n int) ([]locker, func(), error) {
+	return copies(n, func() locker { return conchClient{c.mutex, held[*conch.Hold]{}, c.options} })
+}
+
 func (c conchClient) Lock(ctx context.Context, lock string) error {
 	hold, err := c.mutex(lock).Lock(ctx, c.options...)
 	if err == nil {

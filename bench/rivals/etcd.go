@@ -107,6 +107,10 @@ func dialEtcd(addr string, ttl time.Duration) (etcdClient, error) {
 	return etcdClient{session, held[*concurrency.Mutex]{}}, err
 }
 
+func (c etcdClient) Share(n int) ([]locker, func(), error) {
+	return copies(n, func() locker { return etcdClient{c.session, held[*concurrency.Mutex]{}} })
+}
+
 func (c etcdClient) Lock(ctx context.Context, lock string) error {
 	m := concurrency.NewMutex(c.session, "/lock/"+lock)
 	err := m.Lock(ctx)

@@ -13,7 +13,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -44,6 +43,7 @@ func run(args []string) error {
 	f := flag.NewFlagSet("rivals", flag.ContinueOnError)
 	only := f.String("only", "", "measure these services alone, with commas between them, and leave the page as it is")
 	apart := f.Duration("apart", -1, "measure with this round trip alone (0, 1ms or 40ms), and leave the page as it is")
+	chosen := f.String("scenarios", "", "run these scenarios alone, with commas between them, and leave the page as it is: "+scenarioNames())
 	onlyLarge := f.Bool("large", false, "measure the large clusters alone, and leave the page as it is")
 	onlyOutsiders := f.Bool("outsiders", false, "measure the Python packages and the commands alone, and leave the page as it is")
 	rounds := f.Int("rounds", 3, "how often each scenario runs")
@@ -76,9 +76,9 @@ func run(args []string) error {
 		}
 	}
 	var tables strings.Builder
-	all := slices.DeleteFunc(distances(), func(d *distance) bool { return *apart >= 0 && d.trip != *apart })
-	if len(all) == 0 {
-		return fmt.Errorf("-apart %v: use 0, 1ms or 40ms", *apart)
+	all, err := choose(*apart, strings.FieldsFunc(*chosen, func(r rune) bool { return r == ',' }))
+	if err != nil {
+		return err
 	}
 	for _, d := range all {
 		if err := b.measure(d); err != nil {
@@ -87,7 +87,7 @@ func run(args []string) error {
 		fmt.Println(d.table())
 		tables.WriteString(d.table() + "\n")
 	}
-	if *only != "" || *apart >= 0 {
+	if *only != "" || *apart >= 0 || *chosen != "" {
 		return nil
 	}
 	outsiders, err := b.outsiders()

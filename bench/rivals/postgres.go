@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 func postgres() system {
 	return system{
 		name: "PostgreSQL",
-		promise: "advisory locks at one server, which is at one of the three sites; default settings except for more connections, and pgx with a connection for each client. " +
+		promise: "advisory locks at one server, which is at one of the three sites; default settings except for more connections, and pgx with a connection for each client. Callers that share a client use a pgxpool with as many connections as callers. " +
 			"One holder at a time while that server runs and the holder's connection lasts; no fencing tokens. " +
 			"A restart or a failover drops all locks, and a holder does not learn that until it uses its connection. " +
 			"There is no lease: a killed process frees its locks at once, but a dead machine keeps them until TCP gives up, after about two hours by default",
@@ -143,4 +144,57 @@ func (c postgresClient) unlock(query, lock string) error {
 		return err
 	}
 	return errors.New("lock " + lock + " is not held")
+}
+
+// Share opens a pool with n connections. Each has taken a lock once, so its statements are prepared.
+func (c postgresClient) Share(n int) ([]locker, func(), error) {
+	pool, err := pgxpool.New(context.Background(), fmt.Sprint(c.conn.Config().ConnString(), "&pool_max_conns=", n))
+	if err != nil {
+		return nil, nil, err
+	}
+
+	callers := make([]locker, n)
+	for i := range callers {
+		callers[i] = pooledClient{pool, held[*pgxpool.Conn]{}}
+	}
+	// All lock before the first unlocks, or they would use the same connection.
+	for i, caller := range callers {
+		err = errors.Join(err, caller.Lock(context.Background(), fmt.Sprint("pool", i)))
+	}
+	for i, caller := range callers {
+		err = errors.Join(err, caller.Unlock(fmt.Sprint("pool", i)))
+	}
+	if err != nil {
+		pool.Close()
+		return nil, nil, err
+	}
+	return callers, pool.Close, nil
+}
+
+// pooledClient borrows a connection for each hold, because an advisory lock belongs to its connection.
+type pooledClient struct {
+	pool *pgxpool.Pool
+	held held[*pgxpool.Conn]
+}
+
+func (c pooledClient) Lock(ctx context.Context, lock string) error {
+	conn, err := c.pool.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	if err := (postgresClient{conn.Conn()}).Lock(ctx, lock); err != nil {
+		conn.Release()
+		return err
+	}
+	c.held[lock] = conn
+	return nil
+}
+
+func (c pooledClient) Unlock(lock string) error {
+	conn, err := c.held.take(lock)
+	if err != nil {
+		return err
+	}
+	defer conn.Release()
+	return postgresClient{conn.Conn()}.Unlock(lock)
 }

@@ -66,6 +66,10 @@ type redisClient struct {
 	held  held[*redsync.Mutex]
 }
 
+func (c redisClient) Share(n int) ([]locker, func(), error) {
+	return copies(n, func() locker { return redisClient{c.locks, c.ttl, held[*redsync.Mutex]{}} })
+}
+
 func (c redisClient) Lock(ctx context.Context, lock string) error {
 	var options []redsync.Option
 	if c.ttl > 0 {

@@ -121,11 +121,21 @@ func (b *bench) spread(c *cluster, round int) error {
 		if err != nil {
 			return err
 		}
-		pairs := 0
-		for _, l := range loops {
-			pairs += len(l.Stays)
-		}
-		c.add(figure, float64(pairs)/b.length.Seconds())
+		c.add(figure, float64(countPairs(loops))/b.length.Seconds())
+	}
+	return nil
+}
+
+// shared has several callers in one process take new locks through one client, as a service does.
+func (b *bench) shared(c *cluster, round int) error {
+	t := one("share", fmt.Sprint("shared", round, "-"))
+	t.Callers, t.New, t.Length = several, true, b.length
+	o, err := c.workers[round%processes].do(t)
+	if err != nil {
+		return fmt.Errorf("%s: %w", sharedLocks, err)
+	}
+	if o.Pairs > 0 {
+		c.add(sharedLocks, float64(o.Pairs)/b.length.Seconds())
 	}
 	return nil
 }

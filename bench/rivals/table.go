@@ -28,6 +28,7 @@ const (
 	ownLocks    = "16 clients with 4 locks each: pairs a second"
 	newLocks    = "16 clients, a new name for each lock: pairs a second"
 	randomLocks = "16 clients, any of 64 locks: pairs a second"
+	sharedLocks = "16 callers that share one client, a new name for each lock: pairs a second"
 	crashed     = "holder killed, with a lease of 2 s: seconds until the next one enters"
 	upkeepHeld  = "kB a second between the sites while 10,000 locks are held"
 	upkeepIdle  = "the same without locks"
@@ -39,7 +40,7 @@ const failed = "failed"
 var (
 	// times are the figures that the tables give in round trips.
 	times  = []string{firstLock, lockAgain, handBrief, handRested, tryTaken, readerWait}
-	others = []string{handOvers, fairness, longestWait, crowdRate, crowdCPU, ownLocks, newLocks, randomLocks, crashed, upkeepHeld, upkeepIdle}
+	others = []string{handOvers, fairness, longestWait, crowdRate, crowdCPU, ownLocks, newLocks, randomLocks, sharedLocks, crashed, upkeepHeld, upkeepIdle}
 )
 
 func quantile(times []time.Duration, q float64) time.Duration {

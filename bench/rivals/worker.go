@@ -14,12 +14,13 @@ import (
 
 // task is what a process of clients is to do, one after the other.
 type task struct {
-	Do      string // lock, unlock, try, again, first, many, lock all, or unlock all
-	Clients []int  // by number in this process; lock, unlock, try, again and first have one
+	Do      string // lock, unlock, try, again, first, many, share, lock all, or unlock all
+	Clients []int  // by number in this process; lock, unlock, try, again, first and share have one
 	Lock    string
 	Locks   int  // many: so many, any of which a client takes; 0: the one lock
 	Own     bool // many: a client takes the locks that nobody else takes
-	New     bool // many: each lock has a name that was not used before
+	New     bool // many and share: each lock has a name that was not used before
+	Callers int  // share: so many use the one client
 	Length  time.Duration
 }
 
@@ -29,6 +30,7 @@ type outcome struct {
 	Start, End int64
 	Times      []time.Duration // again: of each pair; first and try: of each call
 	Loops      []loop
+	Pairs      int // share: of all callers
 }
 
 // loop is what a client did that took locks as often as it could.
@@ -102,10 +104,43 @@ func (t *task) run(clients []locker, process int, o *outcome) error {
 	case "many":
 		o.Loops = make([]loop, len(t.Clients))
 		return t.each(func(i, k int) error { return t.loop(clients[k], process+k*processes, &o.Loops[i]) })
+	case "share":
+		return t.share(c, o)
 	case "lock all", "unlock all":
 		return t.each(func(i, k int) error { return t.all(clients[k], i) })
 	}
 	return fmt.Errorf("nobody knows how to %s", t.Do)
+}
+
+// share lets the callers of one client take locks as often as they can. They make no pairs if the
+// service's client cannot be shared.
+func (t *task) share(c locker, o *outcome) error {
+	client, ok := c.(sharer)
+	if !ok {
+		return nil
+	}
+	callers, done, err := client.Share(t.Callers)
+	if err != nil {
+		return err
+	}
+	defer done()
+
+	loops, errs := make([]loop, len(callers)), make([]error, len(callers))
+	var all sync.WaitGroup
+	for i, caller := range callers {
+		all.Go(func() { errs[i] = t.loop(caller, i, &loops[i]) })
+	}
+	all.Wait()
+
+	o.Pairs = countPairs(loops)
+	return errors.Join(errs...)
+}
+
+func countPairs(loops []loop) (n int) {
+	for _, l := range loops {
+		n += len(l.Stays)
+	}
+	return n
 }
 
 // each calls f for all clients of the task at once, with their place in it and their number.
