@@ -68,7 +68,7 @@ func (c *cluster) connect(each int, ttl time.Duration) error {
 		if err != nil {
 			return err
 		}
-		c.workers = append(c.workers, &worker{p, json.NewEncoder(p.in), json.NewDecoder(p.out)})
+		c.workers = append(c.workers, newWorker(p))
 	}
 	for _, w := range c.workers {
 		if _, err := w.end(); err != nil {
@@ -93,6 +93,8 @@ type worker struct {
 	tasks    *json.Encoder
 	outcomes *json.Decoder
 }
+
+func newWorker(p *process) *worker { return &worker{p, json.NewEncoder(p.in), json.NewDecoder(p.out)} }
 
 func (w *worker) begin(t task) error { return w.tasks.Encode(t) }
 

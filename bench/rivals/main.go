@@ -5,8 +5,8 @@
 //
 // Servers and clients are processes of their own, on loopback, where proxies add round trips of
 // 1 ms and 40 ms. A service or a client that is not installed is left out: PostgreSQL, redis-server,
-// Debian's zookeeper, etcdctl, and a python3 with psycopg and redis-py. If a large benchmark fails,
-// as it can on a slow machine, its rows say so.
+// Debian's zookeeper, etcdctl, Node.js with npm, and a python3 with psycopg and redis-py. If a large
+// benchmark fails, as it can on a slow machine, its rows say so.
 package main
 
 import (
@@ -45,7 +45,8 @@ func run(args []string) error {
 	apart := f.Duration("apart", -1, "measure with this round trip alone (0, 1ms or 40ms), and leave the page as it is")
 	chosen := f.String("scenarios", "", "run these scenarios alone, with commas between them, and leave the page as it is: "+scenarioNames())
 	onlyLarge := f.Bool("large", false, "measure the large clusters alone, and leave the page as it is")
-	onlyOutsiders := f.Bool("outsiders", false, "measure the Python packages and the commands alone, and leave the page as it is")
+	onlyOutsiders := f.Bool("outsiders", false, "measure Python, Node.js and the commands alone, and leave the page as it is")
+	onlyNode := f.Bool("node", false, "measure Node.js alone, and leave the page as it is")
 	rounds := f.Int("rounds", 3, "how often each scenario runs")
 	length := f.Duration("length", time.Second, "how long a scenario runs")
 	page := f.String("page", "../../docs/internals/benchmarks.md", "the page that has the table")
@@ -60,6 +61,11 @@ func run(args []string) error {
 		return nil
 	}
 	b := &bench{rounds: *rounds, length: *length, systems: systems()}
+	if *onlyNode {
+		table, err := b.nodeTable()
+		fmt.Print(table)
+		return err
+	}
 	if *onlyOutsiders {
 		tables, err := b.outsiders()
 		fmt.Print(tables)

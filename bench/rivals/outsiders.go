@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// An outsider is a client of a service that is no Go library: a Python package or a command.
+// An outsider is a client of a service that is no Go library: a package for Python or Node.js, or a command.
 type outsider struct {
 	name   string
 	system system
@@ -29,18 +29,18 @@ var pythonLoads = []struct{ name, flags string }{
 	{"16 tasks, new names", "--callers 16 --tasks --new-names"},
 }
 
-// The figures of outsiders. Those of Python follow the name of a load.
+// The figures of outsiders. Those of packages follow the name of a load.
 const (
-	pythonRate  = ": pairs a second"
+	pairRate    = ": pairs a second"
 	pythonCPU   = ": µs of the program's CPU time for a pair"
 	commandCPU  = "ms of the command's CPU time"
 	commandTime = "ms from its start to its end"
 )
 
-// outsiders measures the Python packages and the commands on loopback, and returns their tables.
+// outsiders measures the packages and the commands on loopback, and returns their tables.
 func (b *bench) outsiders() (string, error) {
 	var pythonFigures []string
-	for _, figure := range []string{pythonRate, pythonCPU} {
+	for _, figure := range []string{pairRate, pythonCPU} {
 		for _, load := range pythonLoads {
 			pythonFigures = append(pythonFigures, load.name+figure)
 		}
@@ -54,6 +54,11 @@ func (b *bench) outsiders() (string, error) {
 		return "", err
 	}
 
+	node, err := b.nodeTable()
+	if err != nil {
+		return "", err
+	}
+
 	commands, err := b.compare("`true` under a free lock", []string{commandCPU, commandTime}, []outsider{
 		{"`conch lock`", conchServed(), asCommand(func(c *cluster) *exec.Cmd {
 			return exec.Command(filepath.Join(c.dir, "conch"), "lock", "command", "--addr", "unix:"+c.at[0], "--", "true")
@@ -62,7 +67,7 @@ func (b *bench) outsiders() (string, error) {
 			return exec.Command("etcdctl", "--endpoints", c.at[0], "lock", "command", "true")
 		})},
 	})
-	return python + "\n" + commands, err
+	return python + "\n" + node + "\n" + commands, err
 }
 
 // compare lets the outsiders take turns, and returns a table of their figures. It leaves out those
@@ -125,7 +130,7 @@ func inPython(service, url string) func(*bench, *cluster) error {
 			if err := json.Unmarshal(out, &result); err != nil {
 				return fmt.Errorf("%s: %w", load.name, err)
 			}
-			c.add(load.name+pythonRate, result.Pairs/result.Seconds)
+			c.add(load.name+pairRate, result.Pairs/result.Seconds)
 			c.add(load.name+pythonCPU, 1e6*result.CPU/result.Pairs)
 		}
 		return nil
