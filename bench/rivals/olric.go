@@ -21,6 +21,7 @@ func olricMembers() system {
 		name:    "Olric",
 		promise: "a lock as good as the member that keeps it: with the default settings there is one copy, in memory. No fencing tokens, and no order: a waiter tries again every 10 ms. Without a lease, the lock of a client that dies stays locked",
 		oneSite: true,
+		noShare: true,
 		serve:   serveOlric,
 		join: func(at []string, _ int, ttl time.Duration) (func() (locker, error), error) {
 			return func() (locker, error) {

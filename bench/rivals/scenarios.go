@@ -128,15 +128,16 @@ func (b *bench) spread(c *cluster, round int) error {
 
 // shared has several callers in one process take new locks through one client, as a service does.
 func (b *bench) shared(c *cluster, round int) error {
+	if c.noShare {
+		return nil
+	}
 	t := one("share", fmt.Sprint("shared", round, "-"))
 	t.Callers, t.New, t.Length = several, true, b.length
 	o, err := c.workers[round%processes].do(t)
 	if err != nil {
 		return fmt.Errorf("%s: %w", sharedLocks, err)
 	}
-	if o.Pairs > 0 {
-		c.add(sharedLocks, float64(o.Pairs)/b.length.Seconds())
-	}
+	c.add(sharedLocks, float64(o.Pairs)/b.length.Seconds())
 	return nil
 }
 

@@ -105,21 +105,16 @@ func (t *task) run(clients []locker, process int, o *outcome) error {
 		o.Loops = make([]loop, len(t.Clients))
 		return t.each(func(i, k int) error { return t.loop(clients[k], process+k*processes, &o.Loops[i]) })
 	case "share":
-		return t.share(c, o)
+		return t.share(c.(sharer), o)
 	case "lock all", "unlock all":
 		return t.each(func(i, k int) error { return t.all(clients[k], i) })
 	}
 	return fmt.Errorf("nobody knows how to %s", t.Do)
 }
 
-// share lets the callers of one client take locks as often as they can. They make no pairs if the
-// service's client cannot be shared.
-func (t *task) share(c locker, o *outcome) error {
-	client, ok := c.(sharer)
-	if !ok {
-		return nil
-	}
-	callers, done, err := client.Share(t.Callers)
+// share lets the callers of one client take locks as often as they can.
+func (t *task) share(c sharer, o *outcome) error {
+	callers, done, err := c.Share(t.Callers)
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ func zookeeper() system {
 		promise: "one holder at a time, in the order of requests; no fencing tokens in this client. Three servers with the settings of Debian's package but no limit on connections, which write to disk; go-zookeeper, with a session of 10 s for each client",
 		warm:    15 * time.Second,
 		noTry:   true,
+		noShare: true,
 		serve:   serveZookeeper,
 		join: func(at []string, site int, ttl time.Duration) (func() (locker, error), error) {
 			if ttl == 0 {
