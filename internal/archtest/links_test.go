@@ -89,7 +89,7 @@ func TestLinks(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && (d.Name() == ".git" || path == filepath.Join(root, "runs")) { // runs are those of conch demo
+		if d.IsDir() && (d.Name() == ".git" || d.Name() == "node_modules" || path == filepath.Join(root, "runs")) { // runs are those of conch demo
 			return fs.SkipDir
 		}
 		if d.IsDir() || filepath.Ext(path) != ".md" || filepath.Base(filepath.Dir(path)) == "testdata" {
