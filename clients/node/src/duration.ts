@@ -10,7 +10,9 @@ const PART = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h|d)/gy;
 export function milliseconds(option: string, duration: Duration): number {
   const length = typeof duration === "number" ? duration : parse(duration);
   if (length >= 0) return length;
-  throw new Invalid(`the option ${option} is ${duration}: use milliseconds from 0, or a text such as "5m"`);
+
+  const fix = 'use a number of milliseconds from 0, or a text with a unit, such as "5m"';
+  throw new Invalid(`the option ${option} is ${JSON.stringify(duration)}: ${fix}`);
 }
 
 /** Reads a duration as the conch command does, and returns NaN if that fails. */
