@@ -245,7 +245,7 @@ tests:
           - exp_labels: {severity: critical, job: conch, lock: "today's $(job)"}
             exp_annotations:
               summary: A run of job today's $(job) has lasted too long.
-              description: "conch jobs shows where it runs. If it is a Go or Python program, end its process there. To limit the runs of a command, use --max-time. To get the command that ends this run: conch jobs 'today'\\''s $(job)'"
+              description: "conch jobs shows where it runs. If a program takes the lock itself, end its process there. To limit the runs of a command, use --max-time. To get the command that ends this run: conch jobs 'today'\\''s $(job)'"
       - alertname: ConchJobPausedLong
         eval_time: 5m
         exp_alerts:
