@@ -50,6 +50,7 @@ type arena struct {
 	gossip bool // Peers find each other by gossip. Three vote, and a fourth comes and goes.
 	tls    bool // Links are encrypted, and all certificates are replaced in every round.
 	jobs   bool // Calls for jobs pile up, all disks fill, and a peer is cut off for long.
+	nodeJS bool // Programs in Node.js take a lock, too, and are frozen, blocked and killed.
 	seed   uint64
 	dir    string
 	traces string
@@ -77,7 +78,7 @@ func TestChaos(t *testing.T) {
 	longtest.Skip(t)
 	longtest.SkipUnderRace(t)
 	t.Run("list", func(t *testing.T) {
-		(&arena{t: t}).run(longtest.Rounds(0, 34*time.Second, time.Minute))
+		(&arena{t: t, nodeJS: true}).run(longtest.Rounds(0, 34*time.Second, time.Minute))
 	})
 	t.Run("gossip", func(t *testing.T) {
 		(&arena{t: t, gossip: true}).run(longtest.Rounds(0, 20*time.Second, 30*time.Second))
@@ -86,7 +87,7 @@ func TestChaos(t *testing.T) {
 		(&arena{t: t, tls: true}).run(longtest.Rounds(0, 8*time.Second, 30*time.Second))
 	})
 	t.Run("invited", func(t *testing.T) {
-		(&arena{t: t, invited: true}).run(longtest.Rounds(0, 25*time.Second, time.Minute))
+		(&arena{t: t, invited: true, nodeJS: true}).run(longtest.Rounds(0, 25*time.Second, time.Minute))
 	})
 	t.Run("crontab", func(t *testing.T) { runCrontab(t, longtest.Pick(0, 6, 36), longtest.Rounds(0, 1, 14)) })
 	if longtest.Deep() {
@@ -129,12 +130,13 @@ func (a *arena) run(atMost time.Duration) {
 	for i, r := range rounds {
 		t.Logf("%3d. %s", i+1, r)
 	}
-	stopTravel, stopOperators := a.travel(), a.operate()
+	stopNode, stopTravel, stopOperators := a.travelInNode(), a.travel(), a.operate()
 	if a.play(rounds, atMost); t.Failed() {
 		a.askAll()
 	}
 	stopOperators()
 	stopTravel()
+	stopNode()
 	if err := a.stopAll(); err != nil {
 		t.Error(err)
 	}

@@ -98,13 +98,7 @@ func newCronSite(t *testing.T) *cronSite {
 	}
 	s := &cronSite{ground: g, t: t, random: rand.New(rand.NewPCG(seed, 1))}
 	s.must(os.WriteFile(filepath.Join(s.dir, "report.sh"), []byte(reportScript), 0o755))
-	install := exec.Command("go", "build", "-o", filepath.Join(s.dir, "conch"), "../../../cmd/conch")
-	if binary := os.Getenv("CONCH_BINARY"); binary != "" {
-		install = exec.Command("cp", binary, filepath.Join(s.dir, "conch"))
-	}
-	if out, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", install, err, out)
-	}
+	installConch(t, s.dir)
 	enter := "conch init"
 	for i, name := range s.names {
 		s.peers = append(s.peers, s.shell(i, fmt.Sprintf("%s --dir $DIR --name %s --listen %s", enter, name, s.addr(i))))
@@ -215,4 +209,17 @@ func (s *cronSite) judgePeriods() {
 		}
 	}
 	s.t.Logf("%d periods: %d missed, %d repeated; %d runs died with their machine", len(s.starts)/len(s.peers), missed, repeated, crashed)
+}
+
+// installConch puts the command from $CONCH_BINARY, or else from this checkout, into a directory, and returns its path.
+func installConch(t *testing.T, dir string) string {
+	path := filepath.Join(dir, "conch")
+	install := exec.Command("go", "build", "-o", path, "../../../cmd/conch")
+	if binary := os.Getenv("CONCH_BINARY"); binary != "" {
+		install = exec.Command("cp", binary, path)
+	}
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", install, err, out)
+	}
+	return path
 }

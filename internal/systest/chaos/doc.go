@@ -16,6 +16,9 @@
 //
 // The run "invited" makes its cluster as conch init and conch join do, and leaves the voters to it.
 //
+// In the runs "list" and "invited", three programs in Node.js take turns at a lock, too. Its holder or the
+// holder's conch pipe is frozen or killed, or its event loop blocks. At most one of them may believe in its hold.
+//
 // The run "crontab" starts the manual's conch lock line on three machines, for many jobs and every minute,
 // with outages of up to 40 s. No period may be missed, and no run may be killed or repeated unless its
 // machine has crashed. The deep level has 504 periods. $CONCH_BINARY selects another build of conch.

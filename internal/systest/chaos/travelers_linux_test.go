@@ -37,6 +37,15 @@ type trip struct {
 // serviceSocket returns where a peer serves programs.
 func serviceSocket(dir, peer string) string { return filepath.Join(dir, peer+".sock") }
 
+// serviceAddrs lists the sockets of all peers, in a random order.
+func (a *arena) serviceAddrs(random *rand.Rand) string {
+	var addrs []string
+	for _, i := range random.Perm(len(a.peers)) {
+		addrs = append(addrs, "unix:"+serviceSocket(a.dir, a.peers[i].name))
+	}
+	return strings.Join(addrs, ",")
+}
+
 // travel starts one lock for each peer, and three travelers for each lock. The function that it
 // returns waits for their end.
 func (a *arena) travel() (stop func()) {
@@ -47,11 +56,7 @@ func (a *arena) travel() (stop func()) {
 		random, lock := rand.New(rand.NewPCG(a.seed, uint64(9000+n))), fmt.Sprint("road ", n/3)
 		all.Go(func() {
 			for pause(ctx, thinks) {
-				var addrs []string
-				for _, i := range random.Perm(len(a.peers)) {
-					addrs = append(addrs, "unix:"+serviceSocket(a.dir, a.peers[i].name))
-				}
-				c, err := remote.New(remote.Config{Addr: strings.Join(addrs, ",")})
+				c, err := remote.New(remote.Config{Addr: a.serviceAddrs(random)})
 				if err != nil {
 					a.t.Error(err)
 					return
