@@ -217,9 +217,11 @@ need_module_tools() {
 	need chromium
 	need_pytest
 	export PYTHON=$python # packaging/release builds the wheel with this interpreter.
-	compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || need initdb postgresql
+	need_postgres
 	[ "$(uname)" != Linux ] || need systemd-sysusers systemd
 }
+
+need_postgres() { compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || need initdb postgresql; }
 
 # need_proxies provides the proxies that a deep test puts between a program and its peer.
 need_proxies() {

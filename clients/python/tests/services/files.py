@@ -29,6 +29,7 @@ def write(directory, replacements):
         "main_async.py": leader + recipe("fastapi async request"),
         "shop/tasks.py": recipe("celery task"),
         "entrypoint.sh": recipe("entrypoint migration"),
+        "server.js": _for_the_stage(recipe("fastify service")),
     }.items():
         (directory / name).write_text(text)
 
@@ -37,3 +38,19 @@ def _with_short_period(text):
     shorter = re.sub(r"\b60\b", str(PERIOD), text).replace('minute="*"', f'second="*/{PERIOD}"')
     assert shorter != text, "the recipe has no period of a minute"
     return shorter
+
+
+def _for_the_stage(text):
+    """Adapt the service for Node.js. Its requests wait so long that a busy machine fails none."""
+    for old, new in {
+        "await app.listen(": 'app.get("/started", async () => "");\nawait app.listen(',
+        "port: 3000": "fd: Number(process.argv[2])",
+        "logger: true": 'logger: { level: "error" }',
+        'wait: "1s"': 'wait: "15s"',
+        "60_100": f"{PERIOD}_100",
+        "60_000": f"{PERIOD}_000",
+        '"0 3 * * *"': 'process.env.SHOP_SCHEDULE ?? "@yearly"',
+    }.items():
+        assert old in text, f"the recipe lacks {old}"
+        text = text.replace(old, new)
+    return text

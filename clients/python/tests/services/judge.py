@@ -11,12 +11,14 @@ class Entry(NamedTuple):
     The verbs of a replica:
 
         begins, steps, ends   it works on something that needs the lock
+        quits                 it gives up such work, because it has lost its lock or its transaction
         serves                its entrypoint has started the server
 
     What the test says about a replica:
 
         stops    it has been sent SIGTERM
         freezes  it stands still from now on, so periods may have no run until its lease has ended
+        strands  it is cut off from the peers, with the same effect on the periods
         dies     it may be killed from now on, in the middle of its work
         exits    its last process has ended
 
@@ -37,7 +39,7 @@ class Entry(NamedTuple):
 class Judge:
     """Applies these rules to one lock:
 
-    1. Work takes no step once somebody else has had the lock.
+    1. Work takes no step once somebody else has had the lock, except one that a freeze has delayed.
     2. Work that has begun ends, unless it is killed.
     3. If the work is a job with a period, no period has two runs, and no two in a row have none.
     4. After the end of work and after a clean stop, the lock does not stay taken.
@@ -49,6 +51,7 @@ class Judge:
         self._period = period
         self.working = {}  # the replica of each work that has not ended
         self._overtaken = {}  # who has had the lock since such work began
+        self._frozen = set()  # work that has taken no step since a freeze
         self._rival = None  # its name, while it holds the lock
         self._idle_since = None  # when the lock should have become free, unless it was used since
         self._last_run = None  # the number of the latest period with a run
@@ -88,7 +91,9 @@ class Judge:
 
     def _steps(self, entry):
         self._idle_since = None
-        if other := self._overtaken.pop(entry.work, None):
+        if entry.work in self._frozen:
+            self._frozen.remove(entry.work)
+        elif other := self._overtaken.pop(entry.work, None):
             self.faults.append(f"{entry.who} works without the lock, which {other} has got")
 
     def _ends(self, entry):
@@ -96,6 +101,9 @@ class Judge:
         del self.working[entry.work]
         if entry.who not in self._killed:
             self._idle_since = entry.time
+
+    def _quits(self, entry):
+        del self.working[entry.work]
 
     def _serves(self, entry):
         if entry.who in self._stopped:
@@ -116,6 +124,10 @@ class Judge:
         self._stopped.add(entry.who)
 
     def _freezes(self, entry):
+        self._strands(entry)
+        self._frozen.update(work for work, who in self.working.items() if who == entry.who)
+
+    def _strands(self, entry):
         self._last_run = self._idle_since = None
 
     def _dies(self, entry):

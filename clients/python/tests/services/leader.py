@@ -9,17 +9,13 @@ from services.files import PERIOD
 _REACTION = 1.5  # A job goes on for so many seconds after an event, unless something cuts it off.
 
 
-def _replica_of(stage, entry):
-    return next(replica for replica in stage.running() if replica.name == entry.who)
-
-
 @contextlib.contextmanager
 def _during_a_job(stage):
     """Yield the replica that leads. Its job lasts until a while after the block."""
     stage.start_pair()
     with stage.switch("slow"):
         run = stage.await_entry("steps", stage.now())  # The job may have begun a moment ago.
-        yield _replica_of(stage, run)
+        yield stage.replica_of(run)
         stage.watch(_REACTION)
     stage.until(lambda: run.work not in stage.judge.working, "the job has ended")
 
@@ -56,7 +52,7 @@ def a_frozen_leader(stage, times=4):
     stage.start_pair()
     for _ in range(times):
         run = stage.await_entry("ends", stage.now())
-        with stage.frozen(_replica_of(stage, run)):
+        with stage.frozen(stage.replica_of(run)):
             stage.await_entry("ends", stage.now())
     stage.watch(_REACTION)
 
@@ -64,6 +60,39 @@ def a_frozen_leader(stage, times=4):
 def an_often_frozen_leader(stage):
     """Repeat the race so often that a recipe without a check is all but certain to lose it."""
     a_frozen_leader(stage, times=40)
+
+
+def a_rolling_restart(stage):
+    """Replace each leader in the middle of its job."""
+    for _ in range(2):
+        term_during_a_job(stage)
+
+
+def restarts_of_the_peers(stage):
+    def token():
+        stage.await_entry("ends", stage.now())
+        return stage.cluster.why(stage.lock)["holder"]["token"]
+
+    stage.start_pair()
+    before = token()
+    stage.cluster.restart_in_turn(stage.until)
+    stage.require(token() == before, "the leader has lost its lock")
+
+
+def a_leader_that_is_cut_off(stage):
+    with _during_a_job(stage) as leader, stage.cut_off(leader):
+        _await_successor(stage, leader)
+
+
+def a_killed_leader(stage):
+    with _during_a_job(stage) as leader:
+        stage.kill(leader)
+        _await_successor(stage, leader)
+
+
+def _await_successor(stage, leader):
+    successor = next(replica for replica in stage.running() if replica is not leader)
+    stage.await_entry("begins", stage.now(), successor)
 
 
 def recycling(stage):

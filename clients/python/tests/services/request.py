@@ -1,6 +1,7 @@
 """The events that the recipes for a lock in a request meet."""
 
 import contextlib
+import threading
 
 SHUTDOWN_LIMIT = 4  # The servers give their requests so many seconds after SIGTERM.
 
@@ -79,3 +80,112 @@ def a_shutdown_that_kills(stage):
         stage.record(replica.name, "dies")
         stage.terminate(replica)
         stage.await_exit(replica)
+
+
+def term_with_a_kept_connection(stage):
+    """A load balancer keeps its connection after the answer. That must not delay the exit."""
+    stage.start_pair()
+    replica, since = stage.running()[0], stage.now()
+    with contextlib.ExitStack() as stack:
+        with stage.switch("slow"):
+            connection = stack.enter_context(contextlib.closing(replica.send("POST", _PATH)))
+            stage.await_entry("begins", since)
+            stage.terminate(replica)
+            stage.watch(0.5)
+        status = connection.getresponse().status
+        stage.require(status == 200, f"the last request gets {status}")
+        stage.require(stage.await_exit(replica) == 0, "the replica fails at its stop")
+
+
+@contextlib.contextmanager
+def _traffic(stage, replica):
+    """Send a replica one request after the other during the block. All must succeed."""
+    ends, codes = threading.Event(), []
+
+    def send():
+        while not ends.is_set():
+            codes.append(replica.request("POST", _PATH)[0])
+
+    sending = stage.background(send)
+    try:
+        stage.until(lambda: codes, f"{replica.name} answers")
+        yield
+    finally:
+        ends.set()
+    stage.until(sending.done, "the last request has its answer")
+    sending.result()
+    stage.require(set(codes) == {200}, f"the answers are {set(codes)}")
+
+
+def a_rolling_restart(stage):
+    for _ in range(2):
+        stage.start_pair()
+        old, other = stage.running()
+        with _traffic(stage, other):
+            assert old.request("POST", _PATH)[0] == 200
+            stage.terminate(old)
+            stage.require(stage.await_exit(old) == 0, "the replica fails at its stop")
+            stage.start_pair()
+
+
+def restarts_of_the_peers(stage):
+    stage.start_pair()
+    first, second = stage.running()
+    with _traffic(stage, first), _traffic(stage, second):
+        stage.cluster.restart_in_turn(stage.until)
+
+
+def a_cut_during_a_charge(stage):
+    _interrupt_a_charge(stage, stage.cut_off)
+
+
+def a_freeze_during_a_charge(stage):
+    _interrupt_a_charge(stage, stage.frozen)
+
+
+def _interrupt_a_charge(stage, fault):
+    """The other replica takes over. The first charge fails, and its replica serves again later."""
+    before = _charges(stage)
+    with _during_a_charge(stage) as (replica, connection):
+        other = stage.running()[1]
+        with fault(replica):
+            answer = stage.background(_charge_until_served, other)
+            stage.await_entry("begins", stage.now(), other)
+        status = connection.getresponse().status
+    stage.until(answer.done, "the other replica answers")
+
+    codes = [status, answer.result(), _charge_until_served(replica)]
+    stage.require(codes == [500, 200, 200], f"the answers are {codes}")
+    stage.require(_charges(stage) == before + 2, "the database does not agree with the answers")
+
+
+def a_kill_during_a_charge(stage):
+    before = _charges(stage)
+    with _during_a_charge(stage) as (replica, _):
+        stage.kill(replica)
+
+    status = _charge_until_served(stage.running()[0])
+    stage.require(status == 200, f"the other replica answers {status}")
+    stage.require(_charges(stage) == before + 1, "the database does not agree with the answers")
+
+
+def a_late_token(stage):
+    """The database has seen a later holder, as after a freeze between the grant and the fence."""
+    stage.start_pair()
+    before = _charges(stage)
+    assert stage.running()[0].request("POST", _PATH)[0] == 200
+    stage.database.query(f"UPDATE conch_fence SET token = {2**53}")
+
+    status, _ = stage.running()[0].request("POST", _PATH)
+    stage.require((status, _charges(stage)) == (500, before + 1), "a late token is accepted")
+    stage.database.query("DELETE FROM conch_fence")
+
+
+def _charge_until_served(replica):
+    """Repeat a request after 503 a few times, as a browser's user would."""
+    answers = (replica.request("POST", _PATH)[0] for _ in range(3))
+    return next((status for status in answers if status != 503), 503)
+
+
+def _charges(stage):
+    return int(stage.database.query("SELECT charges FROM customers WHERE id = 7"))

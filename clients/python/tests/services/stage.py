@@ -1,4 +1,4 @@
-"""What surrounds a service: its containers, a peer, a rival for its lock, and the judge."""
+"""What surrounds a service: its containers, the peers, a rival for its lock, and the judge."""
 
 import contextlib
 import http.client
@@ -14,6 +14,7 @@ from pathlib import Path
 
 from peers import LONG, SOURCE, until
 from services.judge import Entry, Judge
+from services.network import Invited, Network
 
 import conch
 
@@ -69,8 +70,9 @@ class Container:
 class Stage:
     """Runs a service in a directory that has its files. Every wait lets the judge read the log."""
 
-    def __init__(self, cluster, directory, service):
+    def __init__(self, cluster, directory, service, database=None):
         self.cluster, self.dir, self.service, self.lock = cluster, directory, service, service.lock
+        self.database, self.networks = database, {}
         self.judge, self.entries, self.containers = Judge(service.period), [], []
         (directory / "bin").mkdir()
         (directory / "bin/conch").symlink_to(cluster.binary)
@@ -78,7 +80,7 @@ class Stage:
         self._unread, self._partial = open(directory / "log"), ""
 
         self._pool = ThreadPoolExecutor(200)
-        self._client = conch.Conch(cluster.addr["a"], label="rival")
+        self._client = conch.Conch(cluster.all, label="rival")
         self._rival_ends = threading.Event()
         self._rival = threading.Thread(target=self._compete)
         self._rival.start()
@@ -99,6 +101,8 @@ class Stage:
         for container in self.containers:
             container.process.kill()
             container.process.wait()
+        for network in self.networks.values():
+            network.close()
         self.dismiss_rival()
         self._pool.shutdown(wait=False)
         self._log.close()
@@ -122,8 +126,13 @@ class Stage:
             "PYTHONDONTWRITEBYTECODE": "1",
             "SHOP_LOCK": self.lock,
             "SHOP_REPLICA": name,
+            **(self.database.variables if self.database else {}),
             **variables,
         }
+        if isinstance(self.cluster, Invited):
+            self.networks[name] = Network(self.cluster.tcp.values())
+            env["CONCH_ADDR"] = self.networks[name].addr
+            env["CONCH_CREDENTIAL_FILE"] = self.cluster.credential
 
         as_root = ["--map-root-user"] if os.geteuid() else []
         with socket.create_server(("127.0.0.1", 0), backlog=256) as listener:
@@ -160,6 +169,22 @@ class Stage:
         finally:
             for pid in processes:
                 os.kill(pid, signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def cut_off(self, container):
+        """Let nothing pass between a container and the peers. Its other connections work."""
+        self.record(container.name, "strands")
+        with self.networks[container.name].cut():
+            yield
+
+    def kill(self, container):
+        self.record(container.name, "strands")
+        self.record(container.name, "dies")
+        container.signal(signal.SIGKILL)
+        self.await_exit(container)
+
+    def replica_of(self, entry):
+        return next(replica for replica in self.running() if replica.name == entry.who)
 
     def await_exit(self, container):
         """Return the exit code."""

@@ -1,12 +1,14 @@
 """The manual's recipes meet real servers and what happens to them. `.ci/run recipes` runs this."""
 
 import contextlib
+import os
 from typing import NamedTuple
 
 import pytest
 from conftest import SLOW, running
 from kinds import Local
-from services import entrypoint, files, leader, request, task, withdrawn
+from services import entrypoint, files, leader, nightly, postgres, request, task, withdrawn
+from services.network import Invited
 from services.stage import Fault, Stage
 
 pytestmark = pytest.mark.skipif(not SLOW, reason="it needs CONCH_TESTS=all, and the servers")
@@ -21,6 +23,7 @@ class Service(NamedTuple):
     period: int = 0
     workers: int = 1
     ttl: str = "30s"  # A lock that is left behind for so long cannot pass for a released one.
+    cluster: type = Local
 
 
 GUNICORN = "python -m gunicorn --bind=fd://{fd} --workers=1"
@@ -105,6 +108,60 @@ CELERY = Service(
     [task.a_busy_customer, task.a_time_limit, task.term_during_a_task],
 )
 
+# Each row judges one lock of the service for Node.js. Faults need three peers, and a short TTL.
+FASTIFY = "node server.js {fd}"
+NODE = {
+    "leader": Service(
+        "reminders",
+        FASTIFY,
+        [
+            leader.a_rolling_restart,
+            leader.a_failing_job,
+            leader.two_forced_unlocks,
+            leader.the_last_stop,
+        ],
+        files.PERIOD,
+    ),
+    "leader-faults": Service(
+        "reminders",
+        FASTIFY,
+        [
+            leader.restarts_of_the_peers,
+            leader.a_leader_that_is_cut_off,
+            leader.a_killed_leader,
+            leader.a_frozen_leader,
+        ],
+        files.PERIOD,
+        ttl="5s",
+        cluster=Invited,
+    ),
+    "request": charging(
+        FASTIFY,
+        request.term_with_a_kept_connection,
+        request.a_rolling_restart,
+        request.a_late_token,
+    ),
+    "request-faults": Service(
+        "customer/7",
+        FASTIFY,
+        [
+            request.restarts_of_the_peers,
+            request.a_cut_during_a_charge,
+            request.a_freeze_during_a_charge,
+            request.a_kill_during_a_charge,
+        ],
+        ttl="5s",
+        cluster=Invited,
+    ),
+    "nightly": Service(
+        "report",
+        FASTIFY,
+        [nightly.a_deployment_during_a_run, nightly.the_scheduled_time],
+        ttl="5s",
+        cluster=Invited,
+    ),
+}
+
 # A withdrawn recipe, its server, the event that it does not survive, and its fault.
 WITHDRAWN = {
     "interval": (withdrawn.SCHEDULER, LEADERS["sync"], leader.recycling, "have no run"),
@@ -157,12 +214,12 @@ WITHDRAWN = {
 
 @pytest.fixture
 def play(binary, tmp_path):
-    def run(service, events, replacements=None):
+    def run(service, events, replacements=None, database=None):
         directory = tmp_path / "shop"
         files.write(directory, replacements or {})
 
-        with running(binary, "a", "--ttl", service.ttl, make=Local) as cluster:
-            stage = Stage(cluster, directory, service)
+        with running(binary, "a", "--ttl", service.ttl, make=service.cluster) as cluster:
+            stage = Stage(cluster, directory, service, database)
             with contextlib.closing(stage):
                 for event in events:
                     print("The next event:", event.__name__, flush=True)
@@ -194,6 +251,13 @@ def test_entrypoint(play, shell):
 
 def test_celery_task(play):
     play(CELERY, CELERY.events)
+
+
+@pytest.mark.parametrize("row", NODE)
+def test_node(play, tmp_path, row):
+    (tmp_path / "node_modules").symlink_to(os.environ["SHOP_NODE_MODULES"])  # from .ci/lib.sh
+    with postgres.running() as database:
+        play(NODE[row], NODE[row].events, database=database)
 
 
 @pytest.mark.parametrize("case", WITHDRAWN)
