@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/access/secret"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // answer is one line to the program. It has no nested values, so that a client needs no library for JSON.
@@ -90,9 +91,18 @@ func nameOf(err error) string {
 // refusal returns the answer for an error.
 func refusal(err error) answer {
 	if skip, ok := errors.AsType[*conch.SkipError](err); ok { // The whole error has advice for Go.
-		return answer{Error: nameOf(skip), Message: skip.Error(), Key: skip.Key}
+		failed, _ := errors.AsType[*conch.LockError](err)
+		return answer{Error: nameOf(skip), Message: skipMessage(failed.Lock, skip), Key: skip.Key}
 	}
 	return answer{Error: nameOf(err), Message: messageOf(err)}
+}
+
+func skipMessage(lock string, skip *conch.SkipError) string {
+	text := fmt.Sprintf("lock %q: %v", lock, skip)
+	if errors.Is(skip, conch.ErrNoAttempts) {
+		text += ". To see why, and how to run it again: conch jobs " + words.LockForShell(lock)
+	}
+	return text
 }
 
 func messageOf(err error) string { return secret.Hide(strings.TrimPrefix(err.Error(), "conch: ")) }

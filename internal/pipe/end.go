@@ -5,12 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"time"
 
-	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/cmdjob"
-	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/text/leadend"
 )
@@ -80,7 +76,7 @@ func (h *hold) endUnasked(last func() error) {
 // release ends a hold whose program has reported no success. The failure may be nil.
 func (h *hold) release(failure *string) error {
 	if h.held.Key() != "" {
-		reason := "its program has released the lock without a result"
+		reason := "its program has released the lock without a call of complete"
 		if failure != nil {
 			reason = *failure
 		}
@@ -126,24 +122,13 @@ func (s *server) giveBack(h *hold, returnsAttempt bool) error {
 		return nil
 	}
 
-	err := s.returnAttempt(h.held)
+	ctx, cancel := context.WithTimeout(context.Background(), reservation.StopTime)
+	defer cancel()
+	err := cmdjob.UndoRunLate(ctx, s.Client.Mutex(h.held.Lock()), h.held)
 	if err != nil {
 		err = fmt.Errorf("lock %q: the run of %q has not begun, but may keep its attempt: %s", h.held.Lock(), h.held.Key(), messageOf(err))
 		slog.Warn("conch: " + err.Error())
 	}
 	h.undone = err == nil
 	return err
-}
-
-// returnAttempt takes the lock of a job once more, after its hold has ended. Others may have changed the record
-// meanwhile, so the run is not taken out of it, but ends as a failure that costs no attempt.
-func (s *server) returnAttempt(ended *conch.Hold) error {
-	ctx, cancel := context.WithTimeout(context.Background(), reservation.StopTime)
-	defer cancel()
-
-	token := algo.Token(ended.Token())
-	return cmdjob.Edit(ctx, s.Client.Mutex(ended.Lock()), func(m *memo.Memo) {
-		m.ReturnAttempt(token)
-		_ = m.Fail(token, m.ClusterTime(time.Now()), 0, "its program has not begun the work") // A later run may have begun.
-	})
 }

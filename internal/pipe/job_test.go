@@ -33,7 +33,7 @@ func TestOnlyCompleteMakesAJobDone(t *testing.T) {
 	}{
 		"complete and release": {end: complete("release"), next: "DONE"},
 		"complete and cancel":  {end: complete("cancel"), next: "DONE"},
-		"release":              {end: release(""), next: "NO_ATTEMPTS", recorded: "without a result"},
+		"release":              {end: release(""), next: "NO_ATTEMPTS", recorded: "without a call of complete"},
 		"failure":              {end: release(`,"failure":"no paper\n` + strings.Repeat("ä", 500) + `\ud83d"`), next: "NO_ATTEMPTS", recorded: "no paper"},
 		"loss":                 {end: release(`,"lost":true`), next: "NO_ATTEMPTS", unfinished: true},
 		"freeze":               {end: func(*program, uint64) { time.Sleep(2 * ttl) }, next: "NO_ATTEMPTS", unfinished: true},
@@ -44,7 +44,7 @@ func TestOnlyCompleteMakesAJobDone(t *testing.T) {
 				c.end(p, p.hold(job).ID)
 
 				skip := p.expect(c.next, `"op":"acquire",%s`, job)
-				if skip.Key != "k" || strings.Contains(skip.Message, "conch.") {
+				if skip.Key != "k" || !strings.HasPrefix(skip.Message, `lock "x": `) || strings.Contains(skip.Message, "conch.") {
 					t.Errorf("the next start: %+v", skip)
 				}
 				history, err := cluster.Peer("b").History(t.Context(), "x")
@@ -108,7 +108,7 @@ func TestCancelReturnsTheAttempt(t *testing.T) {
 					p.must(`"op":"cancel","of":%d`, b.ID)
 
 					history, err := cluster.Peer("b").History(t.Context(), "x")
-					if err != nil || name == "at once" && len(history.Runs) != 0 {
+					if err != nil || len(history.Runs) != 0 {
 						t.Errorf("the record has %+v, %v", history.Runs, err)
 					}
 					if p.hold(fields).Unfinished {
@@ -156,13 +156,28 @@ func TestLateCancelKeepsWhatOthersHaveWritten(t *testing.T) {
 	})
 }
 
+func TestCancelKeepsAnEarlierRunUnfinished(t *testing.T) {
+	inCluster(t, func(t *testing.T, _ *conchtest.Cluster, p *program) {
+		const twice = job + `,"attempts":2`
+		p.must(`"op":"release","of":%d,"lost":true`, p.hold(twice).ID)
+		for _, blocked := range []time.Duration{0, 2 * ttl, 0} {
+			b := p.hold(twice)
+			if !b.Unfinished {
+				t.Fatal("the first run no longer counts as unfinished")
+			}
+			time.Sleep(blocked)
+			p.must(`"op":"cancel","of":%d`, b.ID)
+		}
+	})
+}
+
 func TestLateCancelLeavesALaterRunAlone(t *testing.T) {
 	inCluster(t, func(t *testing.T, _ *conchtest.Cluster, p *program) {
 		first := p.hold(job + `,"attempts":2`)
 		time.Sleep(2 * ttl)
 		p.must(`"op":"release","of":%d,"lost":true`, p.hold(job+`,"attempts":2`).ID)
 
-		p.must(`"op":"cancel","of":%d`, first.ID)
+		p.expect("FAILED", `"op":"cancel","of":%d`, first.ID)
 		p.expect("NO_ATTEMPTS", `"op":"acquire",%s,"attempts":2`, job)
 	})
 }
