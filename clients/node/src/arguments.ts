@@ -48,7 +48,7 @@ export const CONCH_OPTIONS: Kinds<ConchOptions> = {
 };
 export const CALL_OPTIONS: Kinds<CallOptions> = { signal };
 export const CLOSE_OPTIONS: Kinds<CloseOptions> = { wait: limit };
-export const LEAD_OPTIONS: Kinds<LeadOptions> = { signal, label: text, lease: duration };
+export const LEAD_OPTIONS: Kinds<LeadOptions> = { signal, label: text };
 export const LOCK_ALL_OPTIONS: Kinds<LockAllOptions> = { signal, wait: limit, try: flag, label: text };
 export const LOCK_OPTIONS: Kinds<LockOptions> = {
   ...LOCK_ALL_OPTIONS,
@@ -95,6 +95,8 @@ export function checkOptions<Options>(kinds: Kinds<Options>, given: unknown): Op
 /** Returns the options and the function of a call whose options may be left out. */
 export function checkWork<Options, F>(kinds: Kinds<Options>, rest: [F] | [Options, F]): [Options, F] {
   const work = rest.at(-1);
+  const isMisplaced = !callback.accepts(work) && rest.some(callback.accepts);
+  if (isMisplaced) throw new Invalid("the function must be the last argument: put the options before it");
   if (!callback.accepts(work)) throw wrong("the last argument", callback.description, work);
   if (rest.length > 2) throw new Invalid("the call has too many arguments: pass a name, options and a function");
 

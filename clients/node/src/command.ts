@@ -30,5 +30,9 @@ function scriptName(): string {
   // Without a script, argv[1] is an argument of the program, which may be a password.
   const isInline = process.execArgv.some((flag) => /^(-e|-p|-pe|--eval|--print)(=|$)/.test(flag));
   const script = isInline ? undefined : process.argv[1];
-  return script ? basename(script) : "node";
+  if (!script) return "node";
+
+  // pm2 starts each program through a script of its own. The program's children inherit its variable.
+  const isUnderPm2 = basename(script).startsWith("ProcessContainer");
+  return basename((isUnderPm2 && process.env.pm_exec_path) || script);
 }

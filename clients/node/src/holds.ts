@@ -27,15 +27,20 @@ export async function takeAll<T>(
   for (const name of locks) refuseNested(session, name);
 
   const held: HeldLock[] = [];
-  const add = (hold: HeldLock): void => {
+  const add = (hold: HeldLock): HeldLock => {
     const { signal } = hold;
     signal.addEventListener("abort", () => wait.stop(signal.reason));
     held.push(hold);
+    return hold;
   };
   const holds = new HeldLocks(held);
 
   try {
-    for (const name of locks) await take(session, { name, options }, wait, add);
+    for (const name of locks) {
+      const { lock } = await take(session, { name, options }, wait, add);
+      // JavaScript and Go normalize a few names differently, and would then disagree about the order.
+      if (lock !== name) throw new Invalid(`lock "${name}" cannot be taken with others: write its name as "${lock}"`);
+    }
     await nextTurn();
     wait.throwIfStopped();
     holds.check();

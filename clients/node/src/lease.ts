@@ -5,9 +5,6 @@ import { type Dependent, type Pipe, RENEWAL_DELAY } from "./pipe.ts";
 import { askedByOf } from "./protocol.ts";
 import { LONGEST_DELAY, clearTimeout, setTimeout } from "./timers.ts";
 
-/** The cause of a loss that the program has found by its own clock. */
-export class Expired extends ConchError {}
-
 export interface LeaseEvents {
   onLost(why: Error): void;
   onAsked(request: AskedBy): void;
@@ -21,8 +18,8 @@ export interface LeaseEvents {
  * event loop itself asks for each renewal, so that a program that hangs loses its locks.
  */
 export class Lease implements Dependent {
+  readonly id: number;
   readonly #pipe: Pipe;
-  readonly #id: number;
   readonly #events: LeaseEvents;
   #deadline: number;
   #timer: NodeJS.Timeout | undefined;
@@ -31,7 +28,7 @@ export class Lease implements Dependent {
 
   constructor(pipe: Pipe, id: number, deadline: number, events: LeaseEvents) {
     this.#pipe = pipe;
-    this.#id = id;
+    this.id = id;
     this.#deadline = deadline;
     this.#events = events;
   }
@@ -49,7 +46,7 @@ export class Lease implements Dependent {
     if (left > 0) return left;
 
     const causes = "the event loop was blocked, the program was paused, or no peer answers";
-    this.lose(new Expired(`its lease was not renewed in time: ${causes}`));
+    this.lose(new ConchError(`its lease was not renewed in time: ${causes}`));
     return 0;
   }
 
@@ -76,7 +73,7 @@ export class Lease implements Dependent {
     this.#watchDeadline();
     while (!this.#hasEnded) {
       const sent = now();
-      const answer = await this.#pipe.call({ op: "keep", of: this.#id });
+      const answer = await this.#pipe.call({ op: "keep", of: this.id });
       this.#deadline = Math.max(this.#deadline, sent + (answer.valid ?? 0));
       this.#watchDeadline();
 

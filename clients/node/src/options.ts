@@ -4,7 +4,7 @@ import type { Duration } from "./duration.ts";
 export interface ConchOptions {
   /** The peers, as in `--addr`. The default is $CONCH_ADDR, those of the credential, or this machine's peer. */
   addr?: string | undefined;
-  /** What `conch invite --client` prints. The default is $CONCH_CREDENTIAL or $CONCH_CREDENTIAL_FILE. */
+  /** The text that `conch invite --client` prints, and no path. The default is $CONCH_CREDENTIAL or $CONCH_CREDENTIAL_FILE. */
   credential?: string | undefined;
   /** Describes this program to those who ask who holds a lock. */
   label?: string | undefined;
@@ -26,7 +26,10 @@ export interface CallOptions {
 export interface LockAllOptions {
   /** Cancels the wait. As with Web Locks, it has no effect once the lock is held. */
   signal?: AbortSignal | undefined;
-  /** Throw `NotAcquired` after this time. By default the call waits for ever, also for a missing peer. */
+  /**
+   * Throw `NotAcquired` after this time, or `NoPeer` if no peer has answered. By default the call waits
+   * for ever, also for a missing peer.
+   */
   wait?: Duration | undefined;
   /** Throw `Taken` or `CannotTell` unless the lock is free. A `wait` of 0 means the same. */
   try?: boolean | undefined;
@@ -69,7 +72,7 @@ export interface LockOptions extends LockAllOptions {
 }
 
 /** The options of `lead`. */
-export interface LeadOptions extends Pick<LockOptions, "label" | "lease"> {
+export interface LeadOptions extends Pick<LockOptions, "label"> {
   /** Ends the candidacy. For a leader, it also aborts `hold.signal`. */
   signal?: AbortSignal | undefined;
 }

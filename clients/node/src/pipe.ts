@@ -14,6 +14,8 @@ const EXIT_TIME = 20_000;
 
 /** A lease that depends on the child. */
 export interface Dependent {
+  /** The ID of the call that has got the lock. */
+  readonly id: number;
   /** Begins the renewals. */
   renew(): void;
   lose(why: Error): void;
@@ -23,6 +25,7 @@ interface Call {
   resolve(answer: Answer): void;
   reject(reason: unknown): void;
   isCancelable: boolean;
+  of: number | undefined;
 }
 
 /** The calls to one child. It keeps Node.js alive while it has calls or leases. */
@@ -75,7 +78,7 @@ export class Pipe {
       const id = ++this.#lastId;
       const line = encode(id, request);
 
-      this.#calls.set(id, { resolve, reject, isCancelable: wait !== undefined });
+      this.#calls.set(id, { resolve, reject, isCancelable: wait !== undefined, of: request.of });
       if (wait) wait.onStop = (reason) => this.#abandon(id, reason);
       this.#updateRef();
 
@@ -180,8 +183,14 @@ export class Pipe {
     }
 
     // A long lease is worth waiting for the child, but other calls must not hang for that long.
+    const lasting = new Set<number | undefined>(this.#leases.values().map((lease) => lease.id));
     for (const [id, call] of this.#calls) {
-      if (call.isCancelable) this.#abandon(id, why);
+      if (call.isCancelable) {
+        this.#abandon(id, why);
+      } else if (!lasting.has(call.of)) {
+        this.#calls.delete(id);
+        call.reject(why);
+      }
     }
   }
 

@@ -3,12 +3,10 @@
 import type { AskedBy } from "./api.ts";
 import * as errors from "./errors.ts";
 
-/** The child refuses a line that has more bytes than this. */
-const MAX_LINE = 1 << 20;
-
 /** A call, without its ID. */
 export interface Request {
   op: "acquire" | "cancel" | "complete" | "keep" | "leader" | "note" | "ping" | "ready" | "release" | "setNote";
+  of?: number;
   [field: string]: unknown;
 }
 
@@ -51,14 +49,9 @@ const classes = new Map<string, typeof errors.ConchError>([
   ["UNSUPPORTED", errors.Unsupported],
 ]);
 
-/** Returns the line of a request. It throws for a long one, whose answer would not have its ID. */
+/** Returns the line of a request. The ID comes first, so that even the refusal of a long line has it. */
 export function encode(id: number, request: Request): string {
-  const line = JSON.stringify({ id, ...request }) + "\n";
-  const size = Buffer.byteLength(line);
-  if (size > MAX_LINE) {
-    throw new errors.Invalid(`the call has ${size} bytes, but at most ${MAX_LINE} are allowed: shorten its texts`);
-  }
-  return line;
+  return JSON.stringify({ id, ...request }) + "\n";
 }
 
 /** Returns the answer in a line, or undefined if it has none. */
@@ -73,8 +66,7 @@ export function decode(line: string): Answer | undefined {
 
 /** Returns the request to release that an answer of `keep` reports. Only one answer has it. */
 export function askedByOf({ askedBy, reason }: Answer): AskedBy | undefined {
-  if (askedBy === undefined && reason === undefined) return undefined;
-  return { by: askedBy ?? "", reason: reason ?? "" };
+  return askedBy === undefined ? undefined : { by: askedBy, reason: reason ?? "" };
 }
 
 /** Returns the error of an answer, or undefined if the call has succeeded. */

@@ -53,7 +53,8 @@ export async function take<T>(
     let term: Term = { sent, valid: grant.valid ?? 0 };
 
     try {
-      if (ownTurn) await nextTurn();
+      // A grant without a promise is confirmed at once, because the child waits only briefly for that.
+      if (ownTurn && isFresh(term)) await nextTurn();
       if (!isFresh(term)) term = await confirm(pipe, grant, wait, ownTurn);
       wait.throwIfStopped();
       if (pipe.failure) throw pipe.failure;

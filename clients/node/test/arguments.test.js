@@ -27,7 +27,7 @@ for (const [name, slip] of Object.entries({
   "options and work for acquire": (locks) => locks.acquire("a", {}, work),
   "no name": (locks) => locks.lock(undefined, work),
   "half of a surrogate pair": (locks) => locks.lock("\ud800", work),
-  "a name of 1 MiB": (locks) => locks.lock("x".repeat(1 << 20), work),
+  "options after the function": (locks) => locks.lock("a", work, { once: "k" }),
   "a string for several names": (locks) => locks.lockAll("ab", work),
   "a job with several locks": (locks) => locks.lockAll(["a"], { once: "k" }, work),
   "a wait for a leader": (locks) => locks.lead("a", { wait: 1 }, work),

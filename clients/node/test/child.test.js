@@ -54,6 +54,29 @@ test("a long lease outlasts a frozen child, and other calls do not wait for that
   assert.equal(child().last("cancel").of, child().last("acquire").id);
 });
 
+test("the release of a lock does not wait for a frozen child that has a long lease", async () => {
+  const warnings = [];
+  const locks = newClient({ onWarning: (text) => warnings.push(text) });
+  const long = await acquire(locks, "long", { valid: 60_000 });
+  const note = await begin(long.setNote("n"));
+  const release = await begin((await acquire(locks, "short")).release());
+  await pass(20_000);
+  assert.deepEqual(release, { hasEnded: true, value: undefined });
+  assert.match(warnings.join(), /"short" may stay taken/);
+  assert.equal(note.hasEnded, false);
+  assert.equal(long.left(), 40_000);
+});
+
+test("a program under pm2 has the name of its own script", async (t) => {
+  t.mock.property(process, "env", { pm_exec_path: "/app/shop.js" });
+  for (const [script, name] of [["/pm2/ProcessContainerFork.js", "shop.js"], ["/app/worker.js", "worker.js"]]) {
+    const argv = t.mock.property(process, "argv", ["node", script]);
+    await begin(newClient().acquire("a"));
+    argv.mock.restore();
+    assert.ok(child().args.includes(`--program=${name}`), child().args.join(" "));
+  }
+});
+
 test("a signal that kills the starting child costs no call", async () => {
   const outcome = await begin(newClient().acquire("a"));
   await child().exit(null, "SIGHUP");

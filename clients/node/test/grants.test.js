@@ -15,6 +15,13 @@ test("a grant without a promise is confirmed before the work", async () => {
   assert.deepEqual(work, [4000]);
 });
 
+test("a job is confirmed before any other work can block the event loop", async () => {
+  await begin(newClient().lock("a", { once: "k" }, ran));
+  const nextTurn = new Promise((resolve) => setImmediate(() => resolve(child().all("keep").length)));
+  child().write({ id: child().last("acquire").id, lock: "a", token: 7, key: "k" });
+  assert.equal(await nextTurn, 1);
+});
+
 test("a request to release that comes with the confirmation is passed on", async () => {
   const outcome = await begin(newClient().acquire("a"));
   await child().grant({ valid: undefined });

@@ -83,7 +83,7 @@ test("the last note stays with its lock", async () => {
 
 test("a wrong name, note or option fails only its own call", async () => {
   await using hold = await locks.acquire("bystander");
-  for (const name of ["", "a\nb", "x".repeat(70_000)]) {
+  for (const name of ["", "a\nb", "x".repeat(70_000), "x".repeat(2 << 20)]) {
     await assert.rejects(locks.lock(name, nothing), { name: "Invalid", code: "INVALID" });
   }
   for (const options of [{ slots: 0 }, { once: "" }, { once: "k", every: "day" }, { attempts: 2 }, { lease: "5" }]) {

@@ -61,7 +61,7 @@ const mistakes = {
     "lease", "a released hold has ended",
   ],
   "a release hides a loss": [
-    "hold.ts", "if (error instanceof Lost) this.#recordLoss(error);", "",
+    "hold.ts", "        this.#recordLoss(error);\n      } else", "      } else",
     "lease", "a release reports a loss",
   ],
   "the release of a lost hold does not wait": [

@@ -17,6 +17,14 @@ test("locks are taken one by one, each once, in the order of their normalized by
   assert.throws(() => outcome.value.hold("other"), conch.Invalid);
 });
 
+test("a name that the child spells differently is refused, and its lock is given back", async () => {
+  const outcome = await begin(newClient().acquireAll(["a", "b"]));
+  await child().grant({ lock: "c" });
+  await child().answer("cancel");
+  assert.ok(outcome.error instanceof conch.Invalid);
+  assert.deepEqual(locksAsked(), ["a"]);
+});
+
 test("one wait covers all locks, and a refusal gives the others back", async () => {
   const outcome = await begin(newClient().acquireAll(["a", "b"], { wait: "1s" }));
   block(400);
