@@ -2,11 +2,16 @@ package mux
 
 import (
 	"net"
+	"runtime"
 	"sync"
 	"time"
 
 	"github.com/conchlock/conch/internal/sys/sockio"
 )
+
+// crowd is the number of open calls from which their frames share writes. A keep-alive that waits and one
+// other call are no crowd.
+const crowd = 3
 
 // writer writes frames. There is no goroutine for it while the other side reads:
 // whoever has a frame writes it, and what others have meanwhile. If the connection
@@ -22,6 +27,7 @@ type writer struct {
 	pending []byte
 	spare   []byte // to be used again
 	writing bool   // somebody is at it
+	corked  bool   // frames wait for uncork
 	err     error  // the first; nothing is written any more
 }
 
@@ -33,25 +39,66 @@ func newWriter(conn net.Conn, patience time.Duration) *writer {
 
 // write sends a frame, or sees to it that it is sent.
 func (w *writer) write(k kind, id uint64, parts ...[]byte) error {
+	return w.writeAmong(1, k, id, parts...)
+}
+
+// writeAmong is write for one of so many open calls. In a crowd, it first lets the goroutines that are ready
+// to run add their frames.
+func (w *writer) writeAmong(calls int, k kind, id uint64, parts ...[]byte) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.err != nil {
 		return w.err
 	}
 	w.pending = appendFrame(w.pending, k, id, parts...)
-	if w.writing {
+	if w.writing || w.corked {
 		return nil
 	}
+
 	w.writing = true
-	if rest := w.drain(true, nil); rest != nil {
-		go func() {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			w.drain(false, rest)
-			w.conn.SetWriteDeadline(time.Time{}) // it would count for what is tried, too
-		}()
+	if calls >= crowd {
+		w.mu.Unlock()
+		runtime.Gosched()
+		w.mu.Lock()
 	}
+	w.start()
 	return w.err
+}
+
+// cork holds all frames back until uncork, so that they leave in one write.
+func (w *writer) cork() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.corked = true
+}
+
+func (w *writer) uncork() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.uncorkLocked()
+}
+
+func (w *writer) uncorkLocked() {
+	w.corked = false
+	if !w.writing && len(w.pending) > 0 {
+		w.writing = true
+		w.start()
+	}
+}
+
+// start writes what the connection takes at once, and leaves the rest to a goroutine. The caller holds w.mu,
+// and has set w.writing.
+func (w *writer) start() {
+	rest := w.drain(true, nil)
+	if rest == nil {
+		return
+	}
+	go func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.drain(false, rest)
+		_ = w.conn.SetWriteDeadline(time.Time{}) // It would also count for later tries. If this fails, so do they.
+	}()
 }
 
 // drain writes what is pending, after rest, until nothing is. If it has but a moment,
@@ -95,6 +142,9 @@ func (w *writer) drain(brief bool, rest []byte) []byte {
 func (w *writer) room(n int) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if len(w.pending) > n {
+		w.uncorkLocked()
+	}
 	for w.err == nil && len(w.pending) > n {
 		w.changed.Wait()
 	}

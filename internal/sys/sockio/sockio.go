@@ -16,15 +16,38 @@ import (
 )
 
 // Conn is a connection whose Read and Write give the same results as those of the connection
-// that it wraps. Unlike that one, it allows only one Write at a time.
+// that it wraps. Unlike that one, it allows only one Read and one Write at a time.
 type Conn struct {
 	net.Conn
-	raw syscall.RawConn // It is nil if the connection is not a plain socket.
+	raw     syscall.RawConn // It is nil if the connection is not a plain socket.
+	in, out transfer
+}
+
+// transfer is a read or write that is under way. A closure for each one would take three allocations.
+type transfer struct {
+	step func(fd uintptr) (done bool) // It is the method read or write.
+	b    []byte
+	n    int
+	err  error
+}
+
+func (t *transfer) read(fd uintptr) (done bool) {
+	t.n, t.err = read(fd, t.b)
+	for t.err == syscall.EINTR {
+		t.n, t.err = read(fd, t.b)
+	}
+	return t.err != syscall.EAGAIN
+}
+
+func (t *transfer) write(fd uintptr) (done bool) {
+	t.n, t.err = write(fd, t.b)
+	return true
 }
 
 // Wrap returns a Conn that uses conn.
 func Wrap(conn net.Conn) *Conn {
 	c := &Conn{Conn: conn}
+	c.in.step, c.out.step = c.in.read, c.out.write
 	if socket, ok := conn.(syscall.Conn); ok && supported {
 		c.raw, _ = socket.SyscallConn() // Without it, conn does all the work.
 	}
@@ -36,15 +59,10 @@ func (c *Conn) Read(b []byte) (int, error) {
 	if c.raw == nil || len(b) == 0 {
 		return c.Conn.Read(b)
 	}
-	var n int
-	var failure error
-	err := c.raw.Read(func(fd uintptr) (done bool) {
-		n, failure = read(fd, b)
-		for failure == syscall.EINTR {
-			n, failure = read(fd, b)
-		}
-		return failure != syscall.EAGAIN
-	})
+	c.in.b = b
+	err := c.raw.Read(c.in.step)
+	c.in.b = nil
+	n, failure := c.in.n, c.in.err
 	switch {
 	case err != nil: // The deadline has passed, or the connection is closed. Package net words that.
 		return c.Conn.Read(b)
@@ -73,11 +91,11 @@ func (c *Conn) TryWrite(b []byte) (n int) {
 	if c.raw == nil || len(b) == 0 {
 		return 0
 	}
-	_ = c.raw.Write(func(fd uintptr) (done bool) {
-		if written, err := write(fd, b); err == nil {
-			n = written
-		}
-		return true
-	})
-	return n
+	c.out.b = b
+	err := c.raw.Write(c.out.step)
+	c.out.b = nil
+	if err != nil || c.out.err != nil {
+		return 0
+	}
+	return c.out.n
 }
