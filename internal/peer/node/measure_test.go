@@ -1,6 +1,8 @@
 package node_test
 
 import (
+	"io"
+	"log/slog"
 	"slices"
 	"sync"
 	"testing"
@@ -50,7 +52,7 @@ func (c *counter) of(kind trace.Kind) (list []trace.Event) {
 }
 
 // counted starts peers whose events are counted.
-func counted(t *testing.T, algorithm string, c *counter, names ...algo.PeerName) (nodes []*node.Node) {
+func counted(t *testing.T, algorithm string, c trace.Recorder, names ...algo.PeerName) (nodes []*node.Node) {
 	network := memory.NewNetwork(1, names...)
 	for _, name := range names {
 		process, err := roster.New(algorithm)
@@ -76,6 +78,53 @@ func closeAll(t *testing.T, nodes []*node.Node) {
 			t.Error(err)
 		}
 	}
+}
+
+// greeting is a message with one field.
+type greeting struct{}
+
+func (greeting) Kind() string { return "greeting" }
+func (greeting) AppendFields(to []algo.Field) []algo.Field {
+	return append(to, algo.Field{Key: "to", Value: "you"})
+}
+
+// The fields of a message are formatted only while the level of the log lets it through.
+func TestQuietLogCostsNoFields(t *testing.T) {
+	bubble(t, roster.Default, func(t *testing.T) {
+		var level slog.LevelVar
+		log := trace.NewLog(slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: &level})))
+		c := &counter{wordless: true}
+		nodes := counted(t, roster.Default, trace.Tee(log, c), "a", "b")
+
+		for _, at := range []slog.Level{slog.LevelWarn, slog.LevelInfo, slog.LevelWarn} {
+			synctest.Wait()
+			level.Set(at)
+			before := len(c.of(trace.Send))
+			h, err := nodes[0].Acquire(t.Context(), at.String()+time.Now().String(), locker.Request{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = h.Release()
+			<-time.After(ttl)
+
+			sent := c.of(trace.Send)[before:]
+			hasFields := slices.ContainsFunc(sent, func(e trace.Event) bool { return len(e.Message.Fields) > 0 })
+			if len(sent) == 0 || hasFields != (at == slog.LevelInfo) {
+				t.Errorf("at %s, %d messages were counted, and hasFields is %t", at, len(sent), hasFields)
+			}
+		}
+
+		// A dropped message is a warning.
+		nodes[0].Dropped("b", []node.Packet{{Lock: "x", Message: greeting{}}})
+		if dropped := c.of(trace.Drop); len(dropped) != 1 || len(dropped[0].Message.Fields) != 1 {
+			t.Errorf("got %+v", dropped)
+		}
+
+		closeAll(t, nodes)
+		if err := log.Close(); err != nil { // It has no record to wake it.
+			t.Error(err)
+		}
+	})
 }
 
 // A recorder that wants no words gets none, and all the rest.

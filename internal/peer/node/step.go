@@ -223,9 +223,10 @@ func (n *Node) recordPacket(as trace.Kind, from algo.PeerName, incarnation algo.
 	if n.cfg.Recorder == nil {
 		return
 	}
-	fields := n.message.Fields[:0]
-	if n.words {
-		fields = p.Message.AppendFields(fields)
+	fields, reason := n.message.Fields[:0], ""
+	wantsWords := n.words && (as == trace.Drop || !trace.Terse(n.cfg.Recorder))
+	if wantsWords {
+		fields, reason = p.Message.AppendFields(fields), why.String()
 	}
 	n.message = trace.Message{
 		ID:     trace.MessageID{From: from, Incarnation: incarnation, Number: p.Number},
@@ -241,5 +242,5 @@ func (n *Node) recordPacket(as trace.Kind, from algo.PeerName, incarnation algo.
 		other = to
 	}
 	expected := as == trace.Drop && n.peers.MayBeAway(other)
-	n.record(trace.Event{Kind: as, Lock: p.Lock, Reason: n.reason(why), Message: &n.message, Expected: expected})
+	n.record(trace.Event{Kind: as, Lock: p.Lock, Reason: reason, Message: &n.message, Expected: expected})
 }
