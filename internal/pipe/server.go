@@ -18,6 +18,7 @@
 //	hold.go      a hold, the order of its calls, and what it writes
 //	end.go       the ways in which a hold ends
 //	look.go      the calls that only read
+//	workers.go   the goroutines in which calls run
 package pipe
 
 import (
@@ -53,6 +54,7 @@ type Config struct {
 type server struct {
 	Config
 	out     *output
+	workers workers
 	running sync.WaitGroup // calls without an answer; after the end of the input, also the turns of holds
 
 	mu    sync.Mutex
@@ -78,8 +80,9 @@ type work func() (answer, error)
 // Serve answers the requests of one program until the input ends. It closes the client unless work may have
 // begun under a lock that is not released. The process must then exit, which to the peer is a crash.
 func Serve(cfg Config, in io.Reader, out io.Writer) {
-	s := &server{Config: cfg, out: newOutput(out), calls: make(map[uint64]*call), holds: make(map[uint64]*hold)}
+	s := &server{Config: cfg, out: newOutput(out), workers: newWorkers(), calls: make(map[uint64]*call), holds: make(map[uint64]*hold)}
 	defer s.finish()
+	defer s.workers.close()
 
 	lines := bufio.NewReaderSize(in, maxLine)
 	for {
@@ -139,11 +142,13 @@ func (s *server) start(c *call, r request) error {
 	}
 
 	s.calls[c.id] = c
-	s.running.Go(func() { s.run(c, do) })
+	s.running.Add(1)
+	s.workers.start(func() { s.run(c, do) })
 	return nil
 }
 
 func (s *server) run(c *call, do work) {
+	defer s.running.Done()
 	defer c.cancel(nil)
 	a, err := do()
 	if err != nil {

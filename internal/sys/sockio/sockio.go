@@ -44,8 +44,12 @@ func (t *transfer) write(fd uintptr) (done bool) {
 	return true
 }
 
-// Wrap returns a Conn that uses conn.
+// Wrap returns a Conn that uses conn, or conn itself if that is one.
 func Wrap(conn net.Conn) *Conn {
+	if c, ok := conn.(*Conn); ok {
+		return c
+	}
+
 	c := &Conn{Conn: conn}
 	c.in.step, c.out.step = c.in.read, c.out.write
 	if socket, ok := conn.(syscall.Conn); ok && supported {
