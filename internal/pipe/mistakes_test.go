@@ -16,7 +16,7 @@ func TestMistakes(t *testing.T) {
 		{"a promise ignores a slow clock", "TestFrozenProgramLosesItsLock", "server.promise", "max(valid/slowClock, lease.Margin(valid))", "lease.Margin(valid)"},
 		{"a lock is given back before its promise has ended", "TestHoldLastsWhileItIsKept", "server.promise", "max(h.ends, ends)", "min(h.ends, ends)"},
 		{"a frozen program keeps its lock", "TestFrozenProgramLosesItsLock", "server.expire", "return h.lose(why)", "return nil"},
-		{"a lock that was given back is promised again", "TestOnlyAQuickAndCheapGrantHasAPromise", "server.holdOf", "h.expiry != nil", "false"},
+		{"a hold that has expired takes notes and results", "TestFrozenProgramLosesItsLock", "server.holdOf", "h.expiry != nil", "false"},
 		{"a frozen waiter gets a promise", "TestOnlyAQuickAndCheapGrantHasAPromise", "server.grant", "isCheap && now.Sub(c.read) < shortWait", "isCheap"},
 		{"a frozen job gets its attempt back", "TestOnlyCompleteMakesAJobDone", "server.expire", "h.stage == granted", "true"},
 		{"a release makes a job done", "TestOnlyCompleteMakesAJobDone", "hold.release", "h.held.Fail(ctx, errors.New(reason))", "errors.Join(errors.New(reason), h.held.Complete(ctx))"},
