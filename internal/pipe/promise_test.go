@@ -225,15 +225,18 @@ func TestBeliefsNeverOverlap(t *testing.T) {
 				for i, peers := range []string{"a,b", "b,c", "c,a", "a"} {
 					p, chance := startProgram(t, cluster, peers), rand.New(rand.NewPCG(seed, uint64(i)))
 					programs.Go(func() {
-						for range 6 {
-							misbehave(cluster, p, chance, &inside)
+						// A pause can spoil any request, so each program asks until it has worked often enough.
+						for worked, tries := 0, 0; worked < 4 && tries < 100; tries++ {
+							if misbehave(cluster, p, chance, &inside) {
+								worked++
+							}
 						}
 					})
 				}
 				programs.Wait()
 
-				if inside.entries < 12 {
-					t.Errorf("only %d of 24 requests have led to work", inside.entries)
+				if inside.entries != 16 {
+					t.Errorf("the programs have worked %d times, want 16", inside.entries)
 				}
 			})
 		})
@@ -241,7 +244,7 @@ func TestBeliefsNeverOverlap(t *testing.T) {
 }
 
 // misbehave holds a lock once, and follows the rules of the protocol as well as its pauses and cuts allow.
-func misbehave(cluster *conchtest.Cluster, p *program, chance *rand.Rand, inside *overlapCheck) {
+func misbehave(cluster *conchtest.Cluster, p *program, chance *rand.Rand, inside *overlapCheck) (worked bool) {
 	pause := func() {
 		if chance.IntN(4) == 0 {
 			time.Sleep(time.Duration(chance.Int64N(int64(ttl * 3 / 2))))
@@ -263,7 +266,7 @@ func misbehave(cluster *conchtest.Cluster, p *program, chance *rand.Rand, inside
 	}
 	if !time.Now().Before(b.deadline) {
 		p.call(`"op":"cancel","of":%d`, grant.ID)
-		return
+		return false
 	}
 
 	inside.enter(p.t, grant.Token, b.deadline)
@@ -280,6 +283,7 @@ func misbehave(cluster *conchtest.Cluster, p *program, chance *rand.Rand, inside
 	}
 	inside.believe(p.t, grant.Token, time.Now())
 	p.call(`"op":"release","of":%d`, grant.ID)
+	return true
 }
 
 // overlapCheck knows until when the latest holder believes in its lock.
