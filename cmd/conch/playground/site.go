@@ -58,8 +58,7 @@ func buildEngine(ctx context.Context, dir string) error {
 	}
 	wasm := filepath.Join(dir, "engine.wasm")
 	defer os.Remove(wasm)
-	// With encoding/json/v2 below encoding/json, the download would be a sixth larger.
-	target := []string{"GOOS=js", "GOARCH=wasm", "GOEXPERIMENT=nojsonv2"}
+	target := []string{"GOOS=js", "GOARCH=wasm"}
 	if _, err := goCommand(ctx, target, "build", "-trimpath", "-ldflags=-s -w", "-o", wasm, engine); err != nil {
 		return fmt.Errorf("--site works in a clone of the repository: %w", err)
 	}

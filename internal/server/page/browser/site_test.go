@@ -12,8 +12,8 @@ import (
 )
 
 // maxEngine is what the engine may weigh, compressed, so that the first view takes no more
-// than two megabytes.
-const maxEngine = 1_900_000
+// than two and a half megabytes.
+const maxEngine = 2_400_000
 
 // The static site works below a folder of any web server, with the engine in the browser, and
 // without a network once it was there.
