@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/conchlock/conch/discovery"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // maxMembers bounds the members that are up at a time, apart from the voters. Those that have
@@ -179,7 +180,7 @@ func (g *gate) attempt(agent *serf.Serf, addr, ghost netip.AddrPort, quiet bool)
 func (g *gate) refused(text string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.refusal != "" && strings.HasPrefix(g.refusal, strings.TrimSuffix(text, "..."))
+	return g.refusal != "" && strings.HasPrefix(g.refusal, strings.TrimSuffix(text, words.Ellipsis))
 }
 
 // contested says that the others believe somebody else to be this peer.

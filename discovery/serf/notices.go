@@ -137,10 +137,3 @@ func origin(line string) string {
 	host, _, _ := net.SplitHostPort(from)
 	return host
 }
-
-func shorten(text string, most int) string {
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most], "") + "..."
-}

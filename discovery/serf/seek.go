@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/conchlock/conch/internal/sys/backoff"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // settled is how many of the longest pauses pass before an address is looked at
@@ -339,5 +340,5 @@ func reason(err error) string {
 		}
 	}
 	text, _, _ = strings.Cut(strings.TrimSpace(text), "\n")
-	return shorten(text, 200)
+	return words.Shorten(text, 200)
 }

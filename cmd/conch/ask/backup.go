@@ -16,6 +16,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
 	"github.com/conchlock/conch/internal/sys/outfile"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/view"
 )
 
@@ -90,7 +91,7 @@ func (o *backupOptions) runBackup(ctx context.Context, cmd *cobra.Command, c *cl
 		exit.Ignored(cmd, "without a regular file: nothing is printed but the backup, which is JSON itself", "json")
 		return nil
 	}
-	return exit.Result(cmd, map[string]any{"file": o.file, "locks": locks}, "%s: saved the records of %s\n", o.file, countLocks(locks))
+	return exit.Result(cmd, map[string]any{"file": o.file, "locks": locks}, "%s: saved the records of %s\n", o.file, words.Count(locks, "lock"))
 }
 
 // writeBackup writes an output, of which see outfile.File. Only this user can read a regular file.
@@ -182,11 +183,11 @@ func tellRestored(out io.Writer, r *view.Restored) {
 	case r.Changed+len(r.Busy) == 0 && r.Unchanged == 0:
 		fmt.Fprintln(out, "nothing to restore: the backup has no records")
 	case r.Changed+len(r.Busy) == 0:
-		fmt.Fprintf(out, "nothing to restore: the cluster already has the records of the backup's %s\n", countLocks(r.Unchanged))
+		fmt.Fprintf(out, "nothing to restore: the cluster already has the records of the backup's %s\n", words.Count(r.Unchanged, "lock"))
 	case r.Unchanged == 0:
-		fmt.Fprintf(out, "restored the records of %s\n", countLocks(r.Changed))
+		fmt.Fprintf(out, "restored the records of %s\n", words.Count(r.Changed, "lock"))
 	default:
-		fmt.Fprintf(out, "restored the records of %s; the cluster already had those of %d more\n", countLocks(r.Changed), r.Unchanged)
+		fmt.Fprintf(out, "restored the records of %s; the cluster already had those of %d more\n", words.Count(r.Changed, "lock"), r.Unchanged)
 	}
 	for _, lock := range r.Kept {
 		fmt.Fprintf(out, "%s keeps its current note, which differs from the one in the backup\n", lock)
@@ -194,11 +195,4 @@ func tellRestored(out io.Writer, r *view.Restored) {
 	for _, lock := range r.Busy {
 		fmt.Fprintf(out, "%s is in use, and was not restored\n", lock)
 	}
-}
-
-func countLocks(n int) string {
-	if n == 1 {
-		return "1 lock"
-	}
-	return fmt.Sprintf("%d locks", n)
 }

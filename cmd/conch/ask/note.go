@@ -15,6 +15,7 @@ import (
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Note returns conch note.
@@ -77,7 +78,7 @@ func noteGet() *cobra.Command {
 			case len(note) == 0:
 				err = exit.With(exit.False, nil)
 			case show.IsTerminal(out):
-				_, err = fmt.Fprintln(out, show.Text(strings.TrimSuffix(string(note), "\n")))
+				_, err = fmt.Fprintln(out, words.Quote(strings.TrimSuffix(string(note), "\n")))
 			default:
 				_, err = out.Write(note)
 			}

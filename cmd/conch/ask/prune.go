@@ -14,6 +14,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // pruneOptions are the flags of conch prune.
@@ -134,13 +135,10 @@ func (o *pruneOptions) counted(n int) string {
 	} else if o.what.Released {
 		noun = "empty record"
 	}
-	switch n {
-	case 0:
+	if n == 0 {
 		return "no " + noun + "s"
-	case 1:
-		return "1 " + noun
 	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return words.Count(n, noun)
 }
 
 // selection is like counted, and adds what the flags select.

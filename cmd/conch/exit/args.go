@@ -30,7 +30,7 @@ func ArgsUpTo(limit int, required ...string) cobra.PositionalArgs {
 		case len(args) <= limit:
 			return nil
 		case cmd.HasSubCommands():
-			return fmt.Errorf("unknown command %q: %s has %s", args[0], cmd.CommandPath(), enumerate(subcommands(cmd), "", "and"))
+			return fmt.Errorf("unknown command %q: %s has %s", args[0], cmd.CommandPath(), words.Join(subcommands(cmd), "and"))
 		case limit == 0:
 			return fmt.Errorf("unexpected argument %q: %s takes only flags", args[0], cmd.CommandPath())
 		}
@@ -48,13 +48,13 @@ func subcommands(cmd *cobra.Command) (names []string) {
 	return names
 }
 
-// enumerate joins names as in "--a, --b or --c".
-func enumerate(names []string, prefix, conjunction string) string {
-	last := len(names) - 1
-	if last < 1 {
-		return prefix + strings.Join(names, "")
+// flagList joins the names of flags as in "--a, --b or --c".
+func flagList(names []string, conjunction string) string {
+	flags := make([]string, len(names))
+	for i, name := range names {
+		flags[i] = "--" + name
 	}
-	return prefix + strings.Join(names[:last], ", "+prefix) + " " + conjunction + " " + prefix + names[last]
+	return words.Join(flags, conjunction)
 }
 
 // These annotations are where cobra keeps the groups of MarkFlagsOneRequired and
@@ -94,11 +94,11 @@ func checkMarks(cmd *cobra.Command) error {
 	})
 	for _, group := range append(needed, groups(cmd, oneRequired)...) {
 		if !slices.ContainsFunc(group, cmd.Flags().Changed) {
-			return Usage("%s needs %s", cmd.CommandPath(), enumerate(group, "--", "or"))
+			return Usage("%s needs %s", cmd.CommandPath(), flagList(group, "or"))
 		}
 	}
 	if given := conflict(cmd); given != nil {
-		return Usage("%s contradict each other: use only one", enumerate(given, "--", "and"))
+		return Usage("%s contradict each other: use only one", flagList(given, "and"))
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func explainCommand(cmd *cobra.Command, args []string, err error) error {
 	if meant == nil {
 		return err
 	}
-	return fmt.Errorf("unknown command %q; did you mean %s?", args[0], enumerate(meant, "", "or"))
+	return fmt.Errorf("unknown command %q; did you mean %s?", args[0], words.Join(meant, "or"))
 }
 
 // explainFlag rewords an error of the flag parser. It returns other errors unchanged.

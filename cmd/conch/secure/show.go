@@ -17,6 +17,7 @@ import (
 
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/access/certs"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // showCommand returns conch tls show.
@@ -136,8 +137,8 @@ func (t *table) certificate(r *certs.Report, keyNamed bool, now time.Time) {
 	leaf := r.Chain[0]
 	t.Until = r.Period.Until.NotAfter
 	t.say("for", r.Naming, r.Identity.String())
-	t.say("domain", nil, printable(r.Domain))
-	t.say("hosts", nil, printable(strings.Join(hostsOf(leaf), ", ")))
+	t.say("domain", nil, words.Quote(r.Domain))
+	t.say("hosts", nil, words.Quote(strings.Join(hostsOf(leaf), ", ")))
 	valid := period(r.Period, now)
 	if r.Period.Until.NotAfter.Before(leaf.NotAfter) {
 		valid += "; then its authority " + quoted(r.Period.Until.Subject.CommonName) + " ends"
@@ -163,9 +164,6 @@ func vouching(r *certs.Report) string {
 
 // quoted writes a name that may come from anywhere.
 func quoted(name string) string { return fmt.Sprintf("%.100q", name) }
-
-// printable escapes the control characters of a text that may come from anywhere.
-func printable(text string) string { return strings.Trim(fmt.Sprintf("%q", text), `"`) }
 
 // period says how long a certificate is valid.
 func period(p certs.Period, now time.Time) string {

@@ -7,10 +7,10 @@ import (
 	"io"
 	"log/slog"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -83,9 +83,7 @@ func (h calmHandler) Handle(_ context.Context, r slog.Record) error {
 	if routine {
 		return nil
 	}
-	if line += details; strings.ContainsFunc(line, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		line = strconv.Quote(line) // It may have text from other machines.
-	}
+	line = words.Quote(line + details) // It may have text from other machines.
 	_, err := fmt.Fprintf(h.out, "%s %s\n", r.Time.Format(time.DateTime), line)
 	return err
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/lab/compare"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // compareOptions are the flags of conch compare.
@@ -184,7 +184,7 @@ func (o *compareOptions) simulate(cmd *cobra.Command, p *compare.Plan, r *compar
 	err := compare.Simulate(p, func(x compare.Row) error {
 		r.Rows = append(r.Rows, x)
 		if cmd.Context().Err() != nil {
-			return fmt.Errorf("interrupted after %s", wording.Count(len(r.Rows), "run"))
+			return fmt.Errorf("interrupted after %s", words.Count(len(r.Rows), "run"))
 		}
 		return nil
 	})
@@ -215,7 +215,7 @@ func (o *compareOptions) print(w io.Writer, r *compare.Result) error {
 		kind = "real processes on this machine"
 	}
 	if !o.deaths {
-		fmt.Fprintf(w, "%s, seed %d, %s a run\n\n", kind, o.seed, wording.Count(o.entries, "entry"))
+		fmt.Fprintf(w, "%s, seed %d, %s a run\n\n", kind, o.seed, words.Count(o.entries, "entry"))
 	}
 	return r.WriteText(w)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/cluster"
 	"github.com/conchlock/conch/internal/lab/compare"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Real peers want the lock by themselves: each about so long after it has left.
@@ -36,7 +36,7 @@ func (o *compareOptions) runReal(cmd *cobra.Command, p *compare.Plan, r *compare
 	for _, load := range p.Loads {
 		for _, a := range p.Algorithms {
 			for _, n := range p.Peers {
-				fmt.Fprintf(cmd.ErrOrStderr(), "%s, %s, %s load\n", a.Name, wording.Count(n, "peer"), load)
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s, %s, %s load\n", a.Name, words.Count(n, "peer"), load)
 				verdict, err := o.runPeers(cmd, filepath.Join(dir, fmt.Sprintf("%s-%d-%s", a.Name, n, load)), a.Name, n, load)
 				if err != nil {
 					return fmt.Errorf("%s, %d peers, %s load: %w", a.Name, n, load, err)

@@ -21,7 +21,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/cluster"
 	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/story"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // demoOptions are the flags of conch demo.
@@ -164,11 +164,11 @@ func runDemo(cmd *cobra.Command, o *demoOptions) error {
 	if o.json {
 		out = io.Discard
 	}
-	each := wording.Count(o.Entries, "entry") + " each, "
+	each := words.Count(o.Entries, "entry") + " each, "
 	if o.page {
 		each = "" // until somebody ends it
 	}
-	fmt.Fprintf(out, "%s, %s, %sseed %d\n", wording.Count(o.Peers, "peer"), o.Algorithm, each, o.Seed)
+	fmt.Fprintf(out, "%s, %s, %sseed %d\n", words.Count(o.Peers, "peer"), o.Algorithm, each, o.Seed)
 	fmt.Fprintf(out, "everything about the run is in %s\n", o.Dir)
 	if o.TTL > 0 && o.explain {
 		what := "silence is noticed within that time"
@@ -301,7 +301,7 @@ func (o *demoOptions) summarize(out io.Writer, verdict *check.Report) error {
 	var text strings.Builder
 	l := newLanes(m)
 	l.write(&text, lanesWidth, func(p *lane) string {
-		return fmt.Sprintf("%s, %s sent", wording.Count(p.entries, "entry"), wording.Count(p.messages, "message"))
+		return fmt.Sprintf("%s, %s sent", words.Count(p.entries, "entry"), words.Count(p.messages, "message"))
 	})
 	fmt.Fprint(out, paint(out, fmt.Sprintf("\n%s, in %s\n", legendOfLanes, l.end.Sub(l.begin).Round(time.Millisecond))))
 	writeFirst(out, paint(out, text.String()), lanesShown)

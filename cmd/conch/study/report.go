@@ -17,6 +17,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/report"
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/primer"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // reportOptions are the flags of conch report.
@@ -138,16 +139,11 @@ func (o *reportOptions) write(w io.Writer, dirs []string) error {
 
 // lacking says which letters the fonts of a PDF do not have.
 func lacking(letters []rune) string {
-	const most = 5
 	var names []string
-	for _, r := range letters[:min(len(letters), most)] {
+	for _, r := range letters {
 		names = append(names, fmt.Sprintf("%c (%U)", r, r))
 	}
-	text := strings.Join(names, ", ")
-	if more := len(letters) - most; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return fmt.Sprintf("the PDF fonts lack %s, so the PDF has their numbers instead, as in %s; --html has the letters", text, strings.Trim(strconv.QuoteRuneToASCII(letters[0]), "'"))
+	return fmt.Sprintf("the PDF fonts lack %s, so the PDF has their numbers instead, as in %s; --html has the letters", words.List(names), strings.Trim(strconv.QuoteRuneToASCII(letters[0]), "'"))
 }
 
 // reportAlgorithm is what is known of an algorithm; nil if nothing is.

@@ -202,7 +202,7 @@ func TestReportUsage(t *testing.T) {
 		{[]string{run, "-o", pdf, "--html", filepath.Dir(pdf) + "/./report.pdf"}, exit.Misused, "is also the file of -o"},
 		{[]string{run, "-o", filepath.Join(run, "a.ndjson")}, exit.Misused, "a.ndjson is the name of a trace"},
 		{[]string{run, "-o", pdf, "--repository", "github"}, exit.Misused, `--repository "github": use a URL`},
-		{[]string{run, "-o", pdf, "--lock", "x"}, exit.False, `the traces know of no lock "x"; there are "demo", "other"`},
+		{[]string{run, "-o", pdf, "--lock", "x"}, exit.False, `the traces know of no lock "x"; there are "demo" and "other"`},
 		{[]string{t.TempDir(), "-o", pdf}, exit.False, "no trace"},
 		{[]string{run, "-o", pdf, "--lock", "other"}, exit.OK, "wrote " + pdf},
 	} {
@@ -245,7 +245,7 @@ func TestReportWarns(t *testing.T) {
 		want, not   string
 	}{
 		{sound, "Ju\u0308rgen Mu\u0308ller", "wrote ", "lack"},
-		{sound, "\u674e\u660e", "the PDF fonts lack \u660e (U+660E), \u674e (U+674E), so the PDF has their numbers instead, as in \\u660e;", "verdict"},
+		{sound, "\u674e\u660e", "the PDF fonts lack \u660e (U+660E) and \u674e (U+674E), so the PDF has their numbers instead, as in \\u660e;", "verdict"},
 		{sound, "\U0001f41a", `as in \U0001f41a;`, "verdict"},
 		{gap, "", gap + ": the verdict is unknown: the record: ", "lack"},
 	} {

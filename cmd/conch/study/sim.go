@@ -12,8 +12,8 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // simOptions are the flags of conch sim.
@@ -162,7 +162,7 @@ func runSim(cmd *cobra.Command, o *simOptions) error {
 		out = io.Discard
 	}
 	fmt.Fprintf(out, "seed %d, %s of %v: %s, %s, ttl %v, faults %s\n",
-		o.seed, wording.Count(o.runs, "run"), o.duration, o.algorithm, wording.Count(o.peers, "peer"), o.ttl, t.Faults)
+		o.seed, words.Count(o.runs, "run"), o.duration, o.algorithm, words.Count(o.peers, "peer"), o.ttl, t.Faults)
 	if o.runs == 1 {
 		fmt.Fprint(out, t.Plan())
 	}
@@ -172,7 +172,7 @@ func runSim(cmd *cobra.Command, o *simOptions) error {
 	began := time.Now()
 	for range o.runs {
 		if err := cmd.Context().Err(); err != nil {
-			return fmt.Errorf("interrupted after %s", wording.Count(total.Runs, "run"))
+			return fmt.Errorf("interrupted after %s", words.Count(total.Runs, "run"))
 		}
 		stats, failure := t.Run()
 		total.Add(stats)

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/lab/sim"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // simResult is what conch sim prints: the configuration, the figures, and what
@@ -92,15 +92,15 @@ func (r *simResult) set(s sim.Stats) {
 
 func (r *simResult) writeText(w io.Writer) error {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "\n%s in %s", wording.Count(r.Entries, "entry"), wording.Count(r.Steps, "step"))
+	fmt.Fprintf(&b, "\n%s in %s", words.Count(r.Entries, "entry"), words.Count(r.Steps, "step"))
 	if len(r.EntriesByPeer) > 1 {
 		fmt.Fprintf(&b, "; by peer: %s", strings.Trim(fmt.Sprint(r.EntriesByPeer), "[]"))
 	}
 	fmt.Fprintf(&b, "\n%.2f messages per entry, and %.2f of upkeep\n", r.MessagesPerEntry, r.UpkeepPerEntry)
 	fmt.Fprintf(&b, "handoff  %s\nwait     %s\n", r.Handoff, r.Wait)
-	fmt.Fprintf(&b, "%s given up, %s lost\n", wording.Count(r.Cancelled, "request"), wording.Count(r.Lost, "hold"))
+	fmt.Fprintf(&b, "%s given up, %s lost\n", words.Count(r.Cancelled, "request"), words.Count(r.Lost, "hold"))
 	if r.NotesRead > 0 {
-		fmt.Fprintf(&b, "notes    %d set, and read %s\n", r.NotesSet, wording.Count(r.NotesRead, "time"))
+		fmt.Fprintf(&b, "notes    %d set, and read %s\n", r.NotesSet, words.Count(r.NotesRead, "time"))
 	}
 	if r.Changes > 0 {
 		fmt.Fprintf(&b, "changes  %d of voters, members or the ttl\n", r.Changes)
@@ -137,6 +137,6 @@ func shorten(story string) string {
 		return story
 	}
 	half := simStoryLines / 2
-	out := fmt.Sprintf("... %s left out; --json has them ...\n", wording.Count(left, "line"))
+	out := fmt.Sprintf("... %s left out; --json has them ...\n", words.Count(left, "line"))
 	return strings.Join(slices.Concat(lines[:half], []string{out}, lines[len(lines)-half:]), "")
 }

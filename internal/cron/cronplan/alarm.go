@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/conchlock/conch/internal/jobs/memo"
 	"github.com/conchlock/conch/internal/text/cronname"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // flapTime is how long a problem that comes and goes by itself must be absent before it counts as new.
@@ -91,11 +91,7 @@ func summarize(problems []problem, size int) string {
 		return fmt.Sprintf(", and %d more", n)
 	}
 
-	const ellipsis = "..."
-	if room := size - len(more(len(others))); len(first) > room {
-		first = strings.ToValidUTF8(first[:room-len(ellipsis)], "") + ellipsis
-	}
-
+	first = words.Shorten(first, size-len(more(len(others))))
 	text, separator := first, ". Also: "
 	for i, p := range others {
 		longer := text + separator + p.name

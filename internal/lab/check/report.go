@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Report is the outcome of a check. As JSON it is a run's verdict.json.
@@ -135,7 +135,7 @@ func (c *checker) report() *Report {
 		}
 		rests := x.rests
 		if rule(i) == exclusion && c.cleared > 0 {
-			rests += fmt.Sprintf("; for %s of holds that no message orders, the leases and the clocks of the traces", wording.Count(c.cleared, "pair"))
+			rests += fmt.Sprintf("; for %s of holds that no message orders, the leases and the clocks of the traces", words.Count(c.cleared, "pair"))
 		}
 		r.Rules = append(r.Rules, Rule{Name: x.name, Verdict: verdict, Rests: rests})
 		r.Omitted += c.more[i]

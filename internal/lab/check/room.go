@@ -6,7 +6,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/history"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // shares says that two holds take parts of a lock that has the same number of them for both.
@@ -168,5 +168,5 @@ func tell(holds []*hold) (string, []history.Pos) {
 			lines = append(lines, h.end)
 		}
 	}
-	return wording.List(names), lines
+	return words.Join(names, "and"), lines
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // WriteText writes the report for people: totals first, then the verdict with
@@ -22,13 +22,13 @@ func (r *Report) WriteText(w io.Writer) error {
 
 func (r *Report) totals(b *strings.Builder) {
 	t := &r.Totals
-	fmt.Fprintf(b, "%s, %s, %s in %s\n", wording.Count(t.Peers, "peer"), wording.Count(t.Locks, "lock"), wording.Count(t.Entries, "entry"), roughly(t.SpanNanoseconds))
+	fmt.Fprintf(b, "%s, %s, %s in %s\n", words.Count(t.Peers, "peer"), words.Count(t.Locks, "lock"), words.Count(t.Entries, "entry"), roughly(t.SpanNanoseconds))
 	row(b, "messages", "%.2f an entry (%d for locks; upkeep %d, about no single lock %d)", t.PerEntry, t.Messages, t.Upkeep, t.NoLock)
 	if t.Shared > 0 {
-		row(b, "shared", "%s took a part of a lock", wording.Count(t.Shared, "entry"))
+		row(b, "shared", "%s took a part of a lock", words.Count(t.Shared, "entry"))
 	}
 	if t.Reserved > 0 {
-		row(b, "reserved", "%s began a reservation", wording.Count(t.Reserved, "entry"))
+		row(b, "reserved", "%s began a reservation", words.Count(t.Reserved, "entry"))
 	}
 	back := ""
 	if t.Wait.ClockBack > 0 {
@@ -39,17 +39,17 @@ func (r *Report) totals(b *strings.Builder) {
 	if len(r.Locks) == 1 {
 		l := &r.Locks[0]
 		row(b, "fairness", "%.2f by entries, %.2f by mean waiting time (Jain's index, 1.00 is even); overtaken at most %s",
-			l.JainEntries, l.JainWait, wording.Count(l.Overtaken, "time"))
+			l.JainEntries, l.JainWait, words.Count(l.Overtaken, "time"))
 		return
 	}
 	for i := range r.Locks {
 		l := &r.Locks[i]
 		if i == locksShown {
-			row(b, "", "and %s more", wording.Count(t.Locks-i, "lock"))
+			row(b, "", "and %s more", words.Count(t.Locks-i, "lock"))
 			break
 		}
 		row(b, "", "lock %q: %s, %.2f messages an entry, longest wait %s, fairness %.2f, overtaken at most %s",
-			l.Name, wording.Count(l.Entries, "entry"), l.PerEntry, roughly(l.Wait.Max), l.JainEntries, wording.Count(l.Overtaken, "time"))
+			l.Name, words.Count(l.Entries, "entry"), l.PerEntry, roughly(l.Wait.Max), l.JainEntries, words.Count(l.Overtaken, "time"))
 	}
 }
 
@@ -64,24 +64,24 @@ func (r *Report) rest(b *strings.Builder) {
 	t := &r.Totals
 	for _, p := range r.Peers {
 		if p.Kills > 0 {
-			row(b, "killed", "%s, %s", p.Name, wording.Count(p.Kills, "time"))
+			row(b, "killed", "%s, %s", p.Name, words.Count(p.Kills, "time"))
 		}
 		if p.End == "the record ends" && p.Events > 0 {
 			row(b, "no end", "the record of %s ends without a stop: it still runs, was killed, or could not write it", p.Name)
 		}
 	}
 	if t.Cancelled+t.RequestsDied > 0 {
-		row(b, "given up", "%s cancelled, %d ended with the death of the peer", wording.Count(t.Cancelled, "request"), t.RequestsDied)
+		row(b, "given up", "%s cancelled, %d ended with the death of the peer", words.Count(t.Cancelled, "request"), t.RequestsDied)
 	}
 	if t.Moves > 0 {
-		row(b, "moved", "holds were resumed %s, with their tokens", wording.Count(t.Moves, "time"))
+		row(b, "moved", "holds were resumed %s, with their tokens", words.Count(t.Moves, "time"))
 	}
 	if t.Lost+t.Died+t.Inside > 0 {
-		row(b, "no exit", "%s lost, %d ended with the death of the peer, %d still there when the record ends", wording.Count(t.Lost, "hold"), t.Died, t.Inside)
+		row(b, "no exit", "%s lost, %d ended with the death of the peer, %d still there when the record ends", words.Count(t.Lost, "hold"), t.Died, t.Inside)
 	}
 	for i, x := range r.Broken {
 		if i == brokenShown {
-			row(b, "", "and %s more", wording.Count(len(r.Broken)-i, "hold"))
+			row(b, "", "and %s more", words.Count(len(r.Broken)-i, "hold"))
 			break
 		}
 		where := ""
@@ -94,7 +94,7 @@ func (r *Report) rest(b *strings.Builder) {
 		row(b, "still waits", "%s, request %s for lock %q (%s)", o.Peer, o.Request, o.Lock, o.Line)
 	}
 	if more := t.Open - len(r.Open); more > 0 {
-		row(b, "", "and %s more", wording.Count(more, "request"))
+		row(b, "", "and %s more", words.Count(more, "request"))
 	}
 }
 
@@ -136,7 +136,7 @@ func (r *Report) verdict(b *strings.Builder) {
 		}
 	}
 	if r.Omitted > 0 {
-		fmt.Fprintf(b, "and %s more\n", wording.Count(r.Omitted, "finding"))
+		fmt.Fprintf(b, "and %s more\n", words.Count(r.Omitted, "finding"))
 	}
 }
 

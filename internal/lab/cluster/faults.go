@@ -11,6 +11,7 @@ import (
 
 	"github.com/conchlock/conch/algo/roster"
 	"github.com/conchlock/conch/internal/lab/check"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // KillDue is appended to the path of the shared file. A file of that name exists until the holder has
@@ -185,7 +186,7 @@ func (f *faults) restart(s *stays, now time.Time) error {
 			return err
 		}
 		d.started, d.settled = true, now.Add(f.cfg.TTL+f.cfg.TTL/2)
-		f.say("%s is started again, with %s to make", d.p.Name, entries(left))
+		f.say("%s is started again, with %s to make", d.p.Name, words.Count(left, "entry"))
 		if left > 0 {
 			f.after = append(f.after, d.p)
 		}

@@ -3,6 +3,8 @@ package cluster
 import (
 	"fmt"
 	"time"
+
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // guests are peers without a vote that come while the others work, make their
@@ -42,7 +44,7 @@ func (g *guests) look(s *stays) error {
 		if err := next.Start(g.c.cfg.Entries); err != nil {
 			return err
 		}
-		g.f.say("%s comes, without a vote, with %s to make", next.Name, entries(g.c.cfg.Entries))
+		g.f.say("%s comes, without a vote, with %s to make", next.Name, words.Count(g.c.cfg.Entries, "entry"))
 		g.inside = append(g.inside, next)
 	}
 	stay := g.inside[:0]

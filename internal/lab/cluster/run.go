@@ -80,11 +80,3 @@ func (c *Cluster) waitForEntries(ctx context.Context, want int, f *faults, g *gu
 		}
 	}
 }
-
-// entries writes a number of them: "1 entry", "3 entries".
-func entries(n int) string {
-	if n == 1 {
-		return "1 entry"
-	}
-	return fmt.Sprintf("%d entries", n)
-}

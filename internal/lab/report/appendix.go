@@ -13,8 +13,8 @@ import (
 	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/primer"
-	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/text/plain"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -102,7 +102,7 @@ func (r *run) logOf(d *draft, reader *history.Reader, most int, arrived map[trac
 			log.Lines = append(log.Lines, document.LogLine{Text: text})
 		}
 		if left > 0 {
-			note(fmt.Sprintf("%s left out here; %s in the run's folder has them", wording.Count(left, "line"), open))
+			note(fmt.Sprintf("%s left out here; %s in the run's folder has them", words.Count(left, "line"), open))
 		}
 		left, folded = 0, 0
 	}
@@ -204,7 +204,7 @@ func logText(e *trace.Event, locks bool) string {
 		}
 	}
 	if e.Reason != "" && e.Kind != trace.Note {
-		b.WriteString(wording.Reason(e.Kind, e.Reason))
+		b.WriteString(trace.ReasonSuffix(e.Kind, e.Reason))
 	}
 	return b.String()
 }
@@ -234,7 +234,7 @@ func (r *run) section(d *draft, most int) error {
 	case lines.Err() != nil:
 		d.key("It cannot be read on: ", lines.Err().Error())
 	case n > most:
-		d.remark(wording.Count(n-most, "more line"), " are in the run's folder.")
+		d.remark(words.Count(n-most, "more line"), " are in the run's folder.")
 	}
 	return nil
 }

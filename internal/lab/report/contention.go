@@ -7,7 +7,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/report/document"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // contention discusses an early entry that had to wait for another. Little has happened before such an
@@ -103,7 +103,7 @@ func (a *assignment) turn(x told) string {
 	served := append(a.calm.lock.waitedFor(x.entry), x.entry)
 	allKnown := !slices.ContainsFunc(served, func(e *entry) bool { return !e.known() })
 	if len(served) > most || !allKnown {
-		return fmt.Sprintf("Peer %s had to wait until %s had ended.", x.peer, wording.Count(len(served)-1, "other hold"))
+		return fmt.Sprintf("Peer %s had to wait until %s had ended.", x.peer, words.Count(len(served)-1, "other hold"))
 	}
 
 	var peers, stamps []string
@@ -111,11 +111,11 @@ func (a *assignment) turn(x told) string {
 		peers, stamps = append(peers, string(e.peer)), append(stamps, e.stamp.String())
 	}
 	order := peers[0] + " entered, then " + strings.Join(peers[1:], ", then ")
-	text := fmt.Sprintf("Peer %s had to wait for %s. ", x.peer, wording.List(peers[:len(peers)-1]))
+	text := fmt.Sprintf("Peer %s had to wait for %s. ", x.peer, words.Join(peers[:len(peers)-1], "and"))
 	if !x.knownToHolder {
 		text = fmt.Sprintf("Peer %s asked before %s had left. ", x.peer, peers[len(peers)-2])
 	}
-	requests := "The requests had the stamps " + wording.List(stamps) + ". "
+	requests := "The requests had the stamps " + words.Join(stamps, "and") + ". "
 	if hasEqualTimes(served) {
 		requests += "At equal times, the name that sorts first counts as older. "
 	}

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/internal/lab/report/document"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // cost is what the run cost, beside what the literature says.
@@ -25,18 +26,18 @@ func (r *run) cost(d *draft, a *Algorithm) {
 	row := func(what, figure, remark string) {
 		t.Rows = append(t.Rows, cells(what, figure, remark))
 	}
-	row("messages for an entry, mean", fmt.Sprintf("%.2f", l.PerEntry), fmt.Sprintf("%s for %s; upkeep apart", wording.Count(l.Messages, "message"), wording.Count(l.Entries, "entry")))
+	row("messages for an entry, mean", fmt.Sprintf("%.2f", l.PerEntry), fmt.Sprintf("%s for %s; upkeep apart", words.Count(l.Messages, "message"), words.Count(l.Entries, "entry")))
 	row("messages for an entry, median", fmt.Sprint(l.Cost.Median), "that happened before it and before no earlier entry")
 	row("messages for an entry, most", fmt.Sprint(l.Cost.Max), "where others wait, their requests are among them")
 	row("upkeep for an entry, mean", fmt.Sprintf("%.2f", float64(l.Upkeep)/float64(l.Entries)), "messages that no entry needs, such as renewals of a lease")
 	if l.Handoff.Count > 0 {
-		row("from an exit to the next entry, median", wording.Milliseconds(time.Duration(l.Handoff.P50)), fmt.Sprintf("%s with somebody waiting; the mean is %s", wording.Count(l.Handoff.Count, "exit"), wording.Milliseconds(time.Duration(l.Handoff.Mean))))
+		row("from an exit to the next entry, median", age.Milliseconds(time.Duration(l.Handoff.P50)), fmt.Sprintf("%s with somebody waiting; the mean is %s", words.Count(l.Handoff.Count, "exit"), age.Milliseconds(time.Duration(l.Handoff.Mean))))
 	}
-	row("waiting, median", wording.Milliseconds(time.Duration(l.Wait.P50)), "from request to entry")
-	row("waiting, 99 in 100 at most", wording.Milliseconds(time.Duration(l.Wait.P99)), "")
-	row("waiting, longest", wording.Milliseconds(time.Duration(l.Wait.Max)), "")
+	row("waiting, median", age.Milliseconds(time.Duration(l.Wait.P50)), "from request to entry")
+	row("waiting, 99 in 100 at most", age.Milliseconds(time.Duration(l.Wait.P99)), "")
+	row("waiting, longest", age.Milliseconds(time.Duration(l.Wait.Max)), "")
 	row("fairness by entries", fmt.Sprintf("%.2f", l.JainEntries), "Jain's index over the peers: 1 if all entered as often")
-	row("overtaken, most", wording.Count(l.Overtaken, "time"), "entries by younger requests while one waited")
+	row("overtaken, most", words.Count(l.Overtaken, "time"), "entries by younger requests while one waited")
 	d.add(t)
 	if a == nil {
 		d.remark("The record does not say which one algorithm the peers ran, so there is no formula to compare with.")
@@ -101,11 +102,11 @@ func (r *run) whyOutside() string {
 	t := &r.verdict.Totals
 	switch kills := r.kills(); {
 	case kills > 0:
-		return fmt.Sprintf("here peers were killed (%s), and what had been asked was asked again.", wording.Count(kills, "time"))
+		return fmt.Sprintf("here peers were killed (%s), and what had been asked was asked again.", words.Count(kills, "time"))
 	case t.Cancelled+t.Open+t.Inside > 0:
 		return "here requests were given up, or wait when the record ends."
 	case t.Entries < 20*t.Peers:
-		return fmt.Sprintf("this one is short (%s). A peer that has the token already sends nothing, and the first peer to ask sends more.", wording.Count(t.Entries, "entry"))
+		return fmt.Sprintf("this one is short (%s). A peer that has the token already sends nothing, and the first peer to ask sends more.", words.Count(t.Entries, "entry"))
 	}
 	return "it matters how the load was spread."
 }

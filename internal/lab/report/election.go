@@ -9,7 +9,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/primer"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -118,7 +118,7 @@ func (e *election) result() string {
 	if e.ownVote() {
 		names, own = append(names, "itself"), ""
 	}
-	return fmt.Sprintf("%s was elected by %s, which are %d of the %d voters%s", e.entry.peer, wording.Some(names, votersMax), e.majority(), len(e.run.peers), own)
+	return fmt.Sprintf("%s was elected by %s, which are %d of the %d voters%s", e.entry.peer, words.Some(names, votersMax), e.majority(), len(e.run.peers), own)
 }
 
 // tally shows an election with every vote of its majority.

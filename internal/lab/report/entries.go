@@ -7,7 +7,8 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/spacetime"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -38,7 +39,7 @@ func (r *run) order(d *draft) {
 	}
 	d.add(t)
 	if n := len(l.entries) - listMax; n > 0 {
-		d.remark(wording.Count(n, "more entry"), " follow; ", mono("conch explain DIR --entry K"), " tells about each of them.")
+		d.remark(words.Count(n, "more entry"), " follow; ", mono("conch explain DIR --entry K"), " tells about each of them.")
 	}
 	why := document.List{Ordered: true}
 	for _, x := range r.tell(l.entries[:min(len(l.entries), whyMax)]...) {
@@ -58,17 +59,17 @@ func (r *run) entryRow(e *entry) []document.Text {
 	}
 	if e.asked > 0 {
 		row[2] = say(mono(e.stamp.String()))
-		row[4], row[6] = say(wording.Milliseconds(e.waited())), say(r.line(e.askedPos, false))
+		row[4], row[6] = say(age.Milliseconds(e.waited())), say(r.line(e.askedPos, false))
 	}
 	switch {
 	case e.ended == 0:
 		row[8] = say("still inside")
 	case e.how == trace.Exit:
-		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say(r.line(e.endPos, false))
+		row[5], row[8] = say(age.Milliseconds(e.endedAt.Sub(e.at))), say(r.line(e.endPos, false))
 	case e.how == trace.Lost:
-		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say("lost, ", r.line(e.endPos, false))
+		row[5], row[8] = say(age.Milliseconds(e.endedAt.Sub(e.at))), say("lost, ", r.line(e.endPos, false))
 	case e.how == trace.LetGo:
-		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say("let go, ", r.line(e.endPos, false))
+		row[5], row[8] = say(age.Milliseconds(e.endedAt.Sub(e.at))), say("let go, ", r.line(e.endPos, false))
 	case e.how == trace.Enter:
 		row[8] = say("before ", r.line(e.endPos, false))
 	case e.how == trace.Stop:
@@ -76,7 +77,7 @@ func (r *run) entryRow(e *entry) []document.Text {
 	case e.how == trace.Start:
 		row[8] = say("killed; back at ", r.line(e.endPos, false))
 	default:
-		row[5], row[8] = say(wording.Milliseconds(e.endedAt.Sub(e.at))), say("killed, ", r.line(e.endPos, false))
+		row[5], row[8] = say(age.Milliseconds(e.endedAt.Sub(e.at))), say("killed, ", r.line(e.endPos, false))
 	}
 	return row
 }
@@ -156,7 +157,7 @@ func (r *run) rows(x told) document.Table {
 	}
 	for i, row := range x.story.Rows {
 		if i == rowsMax {
-			t.Rows = append(t.Rows, cells("", "", say(wording.Count(len(x.story.Rows)-rowsMax, "more row"), "; ", mono("conch explain"), " has them")))
+			t.Rows = append(t.Rows, cells("", "", say(words.Count(len(x.story.Rows)-rowsMax, "more row"), "; ", mono("conch explain"), " has them")))
 			break
 		}
 		var lines []string
@@ -175,14 +176,14 @@ func (r *run) parts(x told) document.Block {
 	t := document.Table{
 		Head:    cells("took", "what it waited for", "from", "to"),
 		Columns: []document.Column{document.Right},
-		Caption: say("Where the time went. The parts add up to ", wording.Milliseconds(x.story.Waited), "."),
+		Caption: say("Where the time went. The parts add up to ", age.Milliseconds(x.story.Waited), "."),
 	}
 	for _, p := range x.story.Parts {
 		text := say(p.Text)
 		if p.Largest && len(x.story.Parts) > 1 {
 			text = append(text, bold(" (the longest)"))
 		}
-		t.Rows = append(t.Rows, cells(wording.Milliseconds(p.Took), text, r.at(p.Begin, false), r.at(p.End, false)))
+		t.Rows = append(t.Rows, cells(age.Milliseconds(p.Took), text, r.at(p.Begin, false), r.at(p.End, false)))
 	}
 	return t
 }
@@ -214,7 +215,7 @@ func (r *run) broken(d *draft) {
 		r.full(d, next, id, title, func(told) document.Text { return text })
 	}
 	if n > most {
-		d.remark(wording.Count(n-most, "more hold"), " ended without an exit; the verdict lists them.")
+		d.remark(words.Count(n-most, "more hold"), " ended without an exit; the verdict lists them.")
 	}
 }
 

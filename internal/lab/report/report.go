@@ -13,7 +13,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/primer"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Options say what stands around the runs.
@@ -67,7 +67,7 @@ func Compose(dirs []string, o Options) (*document.Document, error) {
 	if len(runs) == 1 {
 		d.Subtitle = append(d.Subtitle, runs[0].what())
 	}
-	d.Subtitle = append(d.Subtitle, o.repository().Plain(), "Composed by conch report from the logs of "+wording.Count(len(runs), "run"))
+	d.Subtitle = append(d.Subtitle, o.repository().Plain(), "Composed by conch report from the logs of "+words.Count(len(runs), "run"))
 	var err error
 	switch {
 	case o.Summary:
@@ -92,7 +92,7 @@ func Compose(dirs []string, o Options) (*document.Document, error) {
 // details is what stands between the summary and the appendix.
 func details(d *draft, runs []*run, o *Options) {
 	d.add(document.Break{}, document.Contents{})
-	words(d)
+	glossary(d)
 	for _, r := range runs {
 		r.part(d, o)
 	}
@@ -116,7 +116,7 @@ func (r *run) title() string {
 
 // what says who ran what.
 func (r *run) what() string {
-	what := wording.Count(len(r.peers), "peer")
+	what := words.Count(len(r.peers), "peer")
 	name := r.algorithm()
 	if p := primer.Of(name); p != nil {
 		name = p.Title
@@ -165,7 +165,7 @@ func (r *run) examples(d *draft) {
 	if busiest := r.lock.busiest(); busiest != nil && busiest != e {
 		r.full(d, busiest, r.id("contended"), fmt.Sprintf("A contended entry: entry %d, of %s", busiest.number, busiest.peer),
 			func(x told) document.Text {
-				return say(fmt.Sprintf("%s came between its request and its entry.", wording.Count(len(x.story.Between), "hold")))
+				return say(fmt.Sprintf("%s came between its request and its entry.", words.Count(len(x.story.Between), "hold")))
 			})
 	}
 }
@@ -185,8 +185,8 @@ func appendices(d *draft, runs []*run, o *Options) error {
 	return nil
 }
 
-// words explains the few words that the report needs.
-func words(d *draft) {
+// glossary explains the few words that the report needs.
+func glossary(d *draft) {
 	term := func(word, text string) []document.Block { return item(bold(word), " ", text) }
 	list := document.List{Items: [][]document.Block{
 		term("Peer:", "one of these programs. All run the same code."),

@@ -16,9 +16,9 @@ import (
 	"github.com/conchlock/conch/internal/lab/report/drawing"
 	"github.com/conchlock/conch/internal/lab/report/primer"
 	"github.com/conchlock/conch/internal/lab/report/story"
-	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 	"github.com/conchlock/conch/internal/testkit/tracetest"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -123,7 +123,7 @@ func TestNumbersAgree(t *testing.T) {
 		wants := []string{"Verdict: " + verdictIn(verdict.Verdict), fmt.Sprintf("the logs have %d event", verdict.Totals.Events)}
 		if l := r.figures(); l != nil && l.Entries > 0 {
 			wants = append(wants,
-				fmt.Sprintf("mean | %.2f | %s for %s", l.PerEntry, wording.Count(l.Messages, "message"), wording.Count(l.Entries, "entry")),
+				fmt.Sprintf("mean | %.2f | %s for %s", l.PerEntry, words.Count(l.Messages, "message"), words.Count(l.Entries, "entry")),
 				fmt.Sprintf("messages for an entry, median | %d |", l.Cost.Median),
 				fmt.Sprintf("messages for an entry, most | %d |", l.Cost.Max),
 				fmt.Sprintf("fairness by entries | %.2f |", l.JainEntries),

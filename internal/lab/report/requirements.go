@@ -6,7 +6,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/report/document"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // requirement is something that the assignment asks for.
@@ -69,7 +69,7 @@ func (a *assignment) demands() []requirement {
 		how:      say("Each node is a process of its own."),
 		see:      say(a.section("runs"), ". "),
 		shownBy:  func(r *run) bool { return len(r.peers) >= 3 },
-		evidence: func(r *run) document.Text { return say(wording.Count(len(r.peers), "peer")) },
+		evidence: func(r *run) document.Text { return say(words.Count(len(r.peers), "peer")) },
 		lacking:  "no run has the logs of three peers",
 	}, {
 		name: "Technical 6", title: "messages that lead to an entry, and a discussion",
@@ -101,7 +101,7 @@ func (a *assignment) warnOfOpen() document.Text {
 	if names == nil {
 		return nil
 	}
-	return say(bold("The logs have no evidence for "+wording.List(names)+"."), " ", a.section("requirements"), " says what they lack. ")
+	return say(bold("The logs have no evidence for "+words.Join(names, "and")+"."), " ", a.section("requirements"), " says what they lack. ")
 }
 
 // evidenceFor cites the runs that are discussed and show a requirement, or else the first run that does.
@@ -218,7 +218,7 @@ func (r *run) obeys(name string) bool {
 // answered says what became of the requests.
 func (r *run) answered() string {
 	t := &r.verdict.Totals
-	text := fmt.Sprintf("%d of %s granted", t.Entries, wording.Count(t.Entries+t.Cancelled+t.RequestsDied+t.Open, "request"))
+	text := fmt.Sprintf("%d of %s granted", t.Entries, words.Count(t.Entries+t.Cancelled+t.RequestsDied+t.Open, "request"))
 	for _, other := range []struct {
 		n    int
 		what string

@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/history"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // run is one of the runs that a report is about.
@@ -67,20 +68,14 @@ func (s *scan) byEntries() []*scannedLock {
 
 // others names some of the locks there are, for an error.
 func (r *run) others() string {
-	const most = 5
-	text := ""
-	for i, l := range r.byEntries() {
-		switch {
-		case i == most:
-			return text + fmt.Sprintf(" and %d more", len(r.locks)-most)
-		case i == 0:
-			text = "; there are "
-		default:
-			text += ", "
-		}
-		text += fmt.Sprintf("%q", l.name)
+	var names []string
+	for _, l := range r.byEntries() {
+		names = append(names, fmt.Sprintf("%q", l.name))
 	}
-	return text
+	if len(names) == 0 {
+		return ""
+	}
+	return "; there are " + words.List(names)
 }
 
 // merger reads the run once more. Its problems are in the verdict.

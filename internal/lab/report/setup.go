@@ -9,7 +9,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/document"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // setup is what a run's folder says about how its peers were started.
@@ -101,7 +101,7 @@ func (r *run) showSetup(d *draft) {
 func firstLines(lines []string) document.Code {
 	const most = 60
 	if more := len(lines) - most; more > 0 {
-		lines = append(lines[:most:most], "("+wording.Count(more, "more line")+")")
+		lines = append(lines[:most:most], "("+words.Count(more, "more line")+")")
 	}
 	return document.Code{Lines: lines}
 }

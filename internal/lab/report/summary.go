@@ -11,7 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/report/document"
 	"github.com/conchlock/conch/internal/lab/report/story"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 const (
@@ -95,11 +95,11 @@ func verdictOf(runs []*run) document.Text {
 			text = append(text, bold("It is unknown whether "+strings.ToLower(name[:1])+name[1:]+" is sound. "))
 		}
 		if f := r.reason(); f != nil {
-			text = append(text, say(wording.Cut(capital(f.Text), 300), ". ")...)
+			text = append(text, say(words.Fit(capital(f.Text), 300), ". ")...)
 		}
 	}
 	if told > most {
-		text = append(text, say(wording.Count(told-most, "more run"), " are not known to be sound.")...)
+		text = append(text, say(words.Count(told-most, "more run"), " are not known to be sound.")...)
 	}
 	return text
 }
@@ -135,7 +135,7 @@ func (r *run) atAGlance(d *draft, high float64) {
 		caption += fmt.Sprintf(" These are entries %d to %d of %d.", t.first+1, t.end, len(r.lock.entries))
 	}
 	if len(r.locks) > 1 {
-		caption += fmt.Sprintf(" The lock is %q, one of %d.", wording.Cut(r.lock.name, 60), len(r.locks))
+		caption += fmt.Sprintf(" The lock is %q, one of %d.", words.Fit(r.lock.name, 60), len(r.locks))
 	}
 	if more := len(r.peers) - len(t.peers); more > 0 {
 		caption += fmt.Sprintf(" %s not shown.", capital(areMore(more, "peer")))
@@ -149,7 +149,7 @@ func areMore(n int, thing string) string {
 	if n == 1 {
 		return "1 more " + thing + " is"
 	}
-	return wording.Count(n, "more "+thing) + " are"
+	return words.Count(n, "more "+thing) + " are"
 }
 
 // longestWait says which entry was waited for longest, and why.
@@ -223,9 +223,9 @@ func (r *run) waitedFor(s *story.Story) string {
 		text := c.text
 		switch {
 		case c.kind == story.Inside:
-			text = wording.Some(c.peers, named) + was + "inside"
+			text = words.Some(c.peers, named) + was + "inside"
 		case c.kind == story.Local:
-			text = wording.Some(c.peers, named) + was + "processing"
+			text = words.Some(c.peers, named) + was + "processing"
 		case c.kind == story.Message:
 			text = "messages were on their way"
 		case c.token > 0:
@@ -310,7 +310,7 @@ func keyFigures(runs []*run, most int, part string) document.Table {
 		t.Rows = append(t.Rows, row)
 	}
 	if more := len(runs) - most; more > 0 {
-		t.Caption = say(wording.Count(more, "more run"), " are not in this table.")
+		t.Caption = say(words.Count(more, "more run"), " are not in this table.")
 	}
 	return t
 }

@@ -10,7 +10,8 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/report/drawing"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // timeline is the picture in the summary: a lane for each peer, with the times in which it
@@ -178,7 +179,7 @@ func (t *timeline) draw(r *run, high float64) *drawing.Drawing {
 		y := (float64(i) + 0.5) * pitch
 		d.Add(drawing.Text{X: 0, Y: y + laneText/3, Size: laneText, Ink: drawing.Ink1, Bold: true, Text: shortName(name)},
 			drawing.Line{Points: []drawing.Point{{X: left, Y: y}, {X: left + t.x(t.to), Y: y}}, Width: 0.6, Ink: drawing.Grid},
-			drawing.Text{X: laneWidth, Y: y + laneText/3, Size: laneText, Anchor: drawing.End, Ink: drawing.Ink2, Text: wording.Count(r.entriesOf(name), "entry")})
+			drawing.Text{X: laneWidth, Y: y + laneText/3, Size: laneText, Anchor: drawing.End, Ink: drawing.Ink2, Text: words.Count(r.entriesOf(name), "entry")})
 		for _, s := range t.spans {
 			if s.peer == name {
 				t.bar(d, s, left, y, thick)
@@ -193,7 +194,7 @@ func (t *timeline) draw(r *run, high float64) *drawing.Drawing {
 // bar draws a span.
 func (t *timeline) bar(d *drawing.Drawing, s span, left, y, thick float64) {
 	from, to := left+t.x(s.from), left+t.x(s.to)
-	took := wording.Milliseconds(s.took())
+	took := age.Milliseconds(s.took())
 	switch s.what {
 	case drawing.Waiting:
 		d.Add(drawing.Box{X: from, Y: y - thick/4, Width: to - from, Height: thick / 2, Fill: drawing.Waiting, Hatched: true, Tip: fmt.Sprintf("%s waits for %s", s.peer, took)})
@@ -310,7 +311,7 @@ func (t *timeline) describe(r *run) string {
 		if i == most {
 			return text + fmt.Sprintf(" And %d more.", t.end-t.first-most)
 		}
-		text += fmt.Sprintf(" %s enters at %s.", e.peer, wording.Milliseconds(e.at.Sub(t.from)))
+		text += fmt.Sprintf(" %s enters at %s.", e.peer, age.Milliseconds(e.at.Sub(t.from)))
 	}
 	return text
 }
@@ -345,4 +346,4 @@ func (r *run) entriesOf(name algo.PeerName) int {
 }
 
 // shortName is a peer's name, cut if there is no room for it.
-func shortName(name algo.PeerName) string { return wording.Cut(string(name), 18) }
+func shortName(name algo.PeerName) string { return words.Fit(string(name), 18) }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/conchlock/conch/internal/lab/check"
 	"github.com/conchlock/conch/internal/lab/report/document"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // verdictIn says in a few words what a verdict is.
@@ -83,7 +83,7 @@ func (r *run) judged(d *draft) {
 		list.Items = append(list.Items, item(text))
 	}
 	if v.Omitted > 0 {
-		list.Items = append(list.Items, item("and ", wording.Count(v.Omitted, "more finding")))
+		list.Items = append(list.Items, item("and ", words.Count(v.Omitted, "more finding")))
 	}
 	for _, o := range v.Open {
 		list.Items = append(list.Items, item(bold(string(o.Peer)), " still waits for lock ", quote(o.Lock), " when the record ends: request ", mono(o.Request), " (", r.at(o.Line, true), ")"))
@@ -106,10 +106,10 @@ func (r *run) setting(d *draft) {
 		algorithm = fmt.Sprintf("%d different algorithms (%v), so they refused each other", len(v.Runs), v.Runs)
 	}
 	text := say(fmt.Sprintf("%s with %s, %s in %s from %s on; the logs have %s. The folder of the run is called ",
-		wording.Count(len(r.peers), "peer"), algorithm, wording.Count(v.Totals.Entries, "entry"), time.Duration(v.Totals.SpanNanoseconds).Round(time.Millisecond),
-		r.begin.UTC().Format("2006-01-02 15:04:05 UTC"), wording.Count(v.Totals.Events, "event")), mono(r.name), ".")
+		words.Count(len(r.peers), "peer"), algorithm, words.Count(v.Totals.Entries, "entry"), time.Duration(v.Totals.SpanNanoseconds).Round(time.Millisecond),
+		r.begin.UTC().Format("2006-01-02 15:04:05 UTC"), words.Count(v.Totals.Events, "event")), mono(r.name), ".")
 	if len(r.locks) > 1 && r.lock != nil {
-		text = append(text, say(fmt.Sprintf(" There are %s; this part is about ", wording.Count(len(r.locks), "lock")), quote(r.lock.name), ".")...)
+		text = append(text, say(fmt.Sprintf(" There are %s; this part is about ", words.Count(len(r.locks), "lock")), quote(r.lock.name), ".")...)
 	}
 	d.paragraph(text)
 	t := document.Table{
@@ -132,7 +132,7 @@ func (r *run) otherLocks() document.Block {
 	t := document.Table{Head: cells("lock", "entries"), Columns: []document.Column{document.Left, document.Right}, Caption: say("The locks.")}
 	for i, l := range r.byEntries() {
 		if i == most {
-			t.Caption = say("The locks with the most entries, of ", wording.Count(len(r.locks), "lock"), ".")
+			t.Caption = say("The locks with the most entries, of ", words.Count(len(r.locks), "lock"), ".")
 			break
 		}
 		t.Rows = append(t.Rows, cells(quote(l.name), len(l.entries)))

@@ -8,11 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"go.etcd.io/bbolt"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Other voters have copies of the memos, so a damaged one does not keep a peer from starting. It is
@@ -88,12 +88,8 @@ func keepOnly(tx *bbolt.Tx, intact []algo.LockMemo, damage string) error {
 
 // describe lists the first few of some quoted locks. It returns "" if there are none.
 func describe(locks []string) string {
-	const most = 5
 	slices.Sort(locks)
-	if locks = slices.Compact(locks); len(locks) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(locks[:most], ", "), len(locks)-most)
-	}
-	return strings.Join(locks, ", ")
+	return words.List(slices.Compact(locks))
 }
 
 // Damage names the locks whose memos were dropped, for people. It is empty unless the peer has yet

@@ -9,6 +9,7 @@ import (
 	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/peer/transport/wire"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Reserve implements wire.RecordsServer.
@@ -20,7 +21,7 @@ func (s recordsServer) Reserve(ctx context.Context, r *wire.ReserveRequest) (*wi
 	err = store.Reserve(ctx, r.GetLock(), algo.Token(r.GetHold()), reservation.Change{
 		Action:   reservation.Action(r.GetAction()),
 		Selector: reservation.Selector{Owner: r.GetOwner(), Token: algo.Token(r.GetToken())},
-		Length:   time.Duration(r.GetLengthNs()), Ended: r.GetEnded(), By: printable(r.GetBy()),
+		Length:   time.Duration(r.GetLengthNs()), Ended: r.GetEnded(), By: words.Quote(r.GetBy()),
 	})
 	if err != nil {
 		return &wire.EditResponse{Failure: err.Error(), FailureName: fault.NameOf(err)}, nil

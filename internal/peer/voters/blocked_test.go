@@ -13,7 +13,7 @@ func TestBlocked(t *testing.T) {
 		{"a b- c- d?-", asItIs, "no majority: b and c are down"},
 		{"a b- c*", asItIs, "no majority: b is down; c has a new state directory and cannot vote"},
 		{"a b c-", bAbstains, "no majority: c is down; b is starting, and can vote in 1s"},
-		{"a b- c- d- e- f- g-", asItIs, "no majority: b, c, d, e and 2 others are down"},
+		{"a b- c- d- e- f- g-", asItIs, "no majority: b, c, d, e, f and 1 more are down"},
 		{"a b c-", classic, "this algorithm needs every peer: c is down"},
 	} {
 		s := surveyOf(c.members)

@@ -7,6 +7,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/hold/locker"
 	"github.com/conchlock/conch/internal/server/session"
+	"github.com/conchlock/conch/internal/sys/label"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -47,10 +48,10 @@ func decodeResume(r *conchv1.ResumeRequest, cluster string) (session.Request, er
 	if err != nil {
 		return session.Request{}, invalid("%v", err)
 	}
-	label := printable(r.GetLabel())
+	cleaned := label.Clean(r.GetLabel())
 	t, badTicket := parseTicket(r.GetTicket(), cluster, lock)
 	kept, badShare := shareOf(r.GetShare())
-	if err := cmp.Or(badTicket, badShare, checkText("label", label), checkText("trace", r.GetTrace())); err != nil {
+	if err := cmp.Or(badTicket, badShare, checkText("label", cleaned), checkText("trace", r.GetTrace())); err != nil {
 		return session.Request{}, err
 	}
 	had := algo.Share{Take: t.Take, Of: t.Of}
@@ -63,7 +64,7 @@ func decodeResume(r *conchv1.ResumeRequest, cluster string) (session.Request, er
 	}
 	return session.Request{
 		Lock: lock, Spelling: r.GetLock(), Asked: r.GetAskedNs(),
-		Options: locker.Request{Share: share, Label: label, Trace: r.GetTrace(), Leads: r.GetLeads(), Supervised: r.GetSupervised()},
+		Options: locker.Request{Share: share, Label: cleaned, Trace: r.GetTrace(), Leads: r.GetLeads(), Supervised: r.GetSupervised()},
 		Move:    t.move(r.GetMove(), share), Ticket: r.GetTicket(), Sequence: r.GetSequence(),
 	}, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/audit"
 	"github.com/conchlock/conch/internal/server/inbound"
 	"github.com/conchlock/conch/internal/server/session"
+	"github.com/conchlock/conch/internal/sys/label"
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
@@ -49,7 +50,7 @@ func (l *locks) mayTake(ctx context.Context, typed string) (string, error) {
 
 // AllowReservations implements conchv1connect.LocksHandler.
 func (l *locks) AllowReservations(ctx context.Context, r *conchv1.AllowReservationsRequest) (*conchv1.AllowReservationsResponse, error) {
-	by := audit.Author{By: cmp.Or(printable(r.GetBy()), "a client"), Identity: connOf(ctx).identity().String()}
+	by := audit.Author{By: cmp.Or(label.Clean(r.GetBy()), "a client"), Identity: connOf(ctx).identity().String()}
 	ctx, cancel, err := l.access.begin(ctx, l.ctx, func(ctx context.Context) error {
 		_, err := l.mayTake(ctx, r.GetLock())
 		return cmp.Or(err, checkText("by", by.By))

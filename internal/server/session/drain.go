@@ -8,6 +8,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/rpc/fault"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // Drain waits until no client relies on a hold any more: each has released its holds, or their
@@ -57,15 +58,8 @@ func (t *Table) awaited(left time.Duration) string {
 		}
 	}
 	slices.Sort(holds)
-	more := ""
-	if n := len(holds) - maxAwaited; n > 0 {
-		holds, more = holds[:maxAwaited], fmt.Sprintf(" and %d more", n)
-	}
-	return fmt.Sprintf("waits until programs have released their locks, for %s at most: %s%s", left.Round(time.Second), strings.Join(holds, ", "), more)
+	return fmt.Sprintf("waits until programs have released their locks, for %s at most: %s", left.Round(time.Second), words.List(holds))
 }
-
-// maxAwaited is how many holds are named at a time.
-const maxAwaited = 5
 
 // Stop refuses new sessions and requests, and extends no lease of a hold without a ticket. It ends
 // the calls that wait, and all requests that have had no lease. It lets go of the holds that have

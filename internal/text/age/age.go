@@ -32,3 +32,6 @@ func Format(d time.Duration) string {
 	}
 	return fmt.Sprintf("%dd", int(d.Hours())/24)
 }
+
+// Milliseconds writes a short duration, as in "1.25 ms".
+func Milliseconds(d time.Duration) string { return fmt.Sprintf("%.2f ms", d.Seconds()*1000) }

@@ -30,8 +30,7 @@ func Store(name string, limit int) string {
 
 // Cut shortens a stored path to its base name.
 func Cut(stored string) string {
-	base := path.Base(stored)
-	return cutMark + strings.ToValidUTF8(base[:min(len(base), maxBase)], "")
+	return cutMark + words.Truncate(path.Base(stored), maxBase)
 }
 
 // IsCut reports whether a stored path has been shortened.

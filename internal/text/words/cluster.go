@@ -33,11 +33,8 @@ func Sites(survives, sites int, critical []string) string {
 }
 
 func counted(n int, noun string) string {
-	switch n {
-	case 0:
+	if n == 0 {
 		return "no " + noun
-	case 1:
-		return "1 " + noun
 	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return Count(n, noun)
 }

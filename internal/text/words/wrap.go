@@ -1,5 +1,5 @@
-// Package words writes text for people: it breaks lines, formats lists, quotes commands, and finds the
-// word that a misspelled one stands for.
+// Package words writes text for people: it makes foreign text printable, shortens it, breaks lines,
+// formats counts and lists, quotes commands, and finds the word that a misspelled one stands for.
 package words
 
 import "strings"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/internal/lab/report/drawing"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // drawn is what a page shows of a message, and what is to be written along it.
@@ -196,12 +196,12 @@ func (p *page) drawPart(a *arrow, list []*arrow) drawn {
 }
 
 // label is what is written along an arrow. The @ tells a message called token from a hold.
-func label(a *arrow) string { return fmt.Sprintf("%s @%d", wording.Cut(a.kind, 24), a.clock) }
+func label(a *arrow) string { return fmt.Sprintf("%s @%d", words.Fit(a.kind, 24), a.clock) }
 
 // tip tells all about a message.
 func (p *page) tip(a *arrow) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s from %s to %s, sent at Lamport time %d", wording.Cut(a.kind, 60), p.peers[a.from], p.peers[a.to], a.clock)
+	fmt.Fprintf(&b, "%s from %s to %s, sent at Lamport time %d", words.Fit(a.kind, 60), p.peers[a.from], p.peers[a.to], a.clock)
 	if a.upkeep {
 		b.WriteString(", upkeep")
 	}
@@ -212,7 +212,7 @@ func (p *page) tip(a *arrow) string {
 		b.WriteString(", not received in the record")
 	}
 	if a.why != "" {
-		b.WriteString(": " + wording.Cut(a.why, 160))
+		b.WriteString(": " + words.Fit(a.why, 160))
 	}
 	return b.String()
 }

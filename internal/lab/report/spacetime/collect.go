@@ -9,7 +9,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/story"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -377,9 +377,9 @@ func (s *step) tip(e *history.Merged) {
 		text += " with fencing token " + strconv.FormatUint(uint64(e.Token), 10) + portion(e.Share)
 	}
 	if e.Reason != "" && e.Kind != trace.Note {
-		text += wording.Reason(e.Kind, e.Reason)
+		text += trace.ReasonSuffix(e.Kind, e.Reason)
 	}
-	s.tips = append(s.tips, wording.Cut(text, 160))
+	s.tips = append(s.tips, words.Fit(text, 160))
 }
 
 func later(a, b time.Time) time.Time {

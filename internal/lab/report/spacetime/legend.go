@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/internal/lab/report/drawing"
-	"github.com/conchlock/conch/internal/lab/report/wording"
 	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
@@ -80,7 +79,7 @@ func (s *sheet) legend() legend {
 	l.lines = append(l.lines, "Time runs downwards, step by step and not to scale; at the left, milliseconds since "+s.origin+", by the peers' own clocks.")
 	switch {
 	case s.more > 0:
-		l.lines = append(l.lines, fmt.Sprintf("These are the first %s; %d more follow.", wording.Count(len(s.arrows), "message"), s.more))
+		l.lines = append(l.lines, fmt.Sprintf("These are the first %s; %d more follow.", words.Count(len(s.arrows), "message"), s.more))
 	case s.Cut():
 		l.lines = append(l.lines, "These are the first entries; more follow.")
 	}
@@ -143,5 +142,5 @@ func fit(text string, width, size float64) string {
 	if drawing.TextWidth(text, size) <= width {
 		return text
 	}
-	return wording.Cut(text, int(width/drawing.TextWidth("x", size)))
+	return words.Fit(text, int(width/drawing.TextWidth("x", size)))
 }

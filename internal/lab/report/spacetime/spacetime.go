@@ -18,7 +18,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/history"
 	"github.com/conchlock/conch/internal/lab/report/story"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -220,5 +220,5 @@ func (c *collector) quotedLocks() string {
 		names = append(names, fmt.Sprintf("%q", name))
 	}
 	slices.Sort(names)
-	return wording.Some(names, most)
+	return words.Some(names, most)
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -39,8 +39,8 @@ func (t *Timeline) title() string {
 	if t.path != nil {
 		return fmt.Sprintf("Entry %d of lock %q: %s, with fencing token %d", t.path.Entry, t.lock, t.path.Peer, t.path.Token)
 	}
-	return fmt.Sprintf("Lock %q: %s, %s, %s", t.lock, wording.Count(len(t.peers), "peer"), wording.Count(len(t.entries(0, len(t.rows))), "entry"),
-		wording.Count(len(t.arrows), "message"))
+	return fmt.Sprintf("Lock %q: %s, %s, %s", t.lock, words.Count(len(t.peers), "peer"), words.Count(len(t.entries(0, len(t.rows))), "entry"),
+		words.Count(len(t.arrows), "message"))
 }
 
 // marked is a mark, and the step that has it.
@@ -73,7 +73,7 @@ func (s *sheet) describe(from, to int) string {
 	const most = 20
 	var b strings.Builder
 	fmt.Fprintf(&b, "Space-time diagram: a lifeline for each of %s (%s); time runs downwards, from %s ms to %s ms since %s.",
-		wording.Count(len(s.peers), "peer"), s.names(), s.ms(s.rows[from].at), s.ms(s.rows[to-1].until), s.origin)
+		words.Count(len(s.peers), "peer"), s.names(), s.ms(s.rows[from].at), s.ms(s.rows[to-1].until), s.origin)
 	entries := s.entries(from, to)
 	for i, e := range entries {
 		if i == most {
@@ -91,7 +91,7 @@ func (s *sheet) describe(from, to int) string {
 			}
 		}
 	}
-	fmt.Fprintf(&b, " %s", wording.Count(sent, "message"))
+	fmt.Fprintf(&b, " %s", words.Count(sent, "message"))
 	if lost > 0 {
 		fmt.Fprintf(&b, ", %d of them dropped", lost)
 	}

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -265,7 +266,7 @@ func (t *tale) wentAhead() string {
 	if len(ahead) == 0 {
 		return ""
 	}
-	text := " Peer " + string(t.enter.Peer) + " went ahead of older requests that were open: " + wording.Some(ahead, most)
+	text := " Peer " + string(t.enter.Peer) + " went ahead of older requests that were open: " + words.Some(ahead, most)
 	if unknown {
 		text += "; it did not know of them"
 	}
@@ -294,7 +295,7 @@ func reason(n *node) string {
 	if n.Reason == "" {
 		return ""
 	}
-	return ": " + plain(n.Reason)
+	return ": " + words.Quote(n.Reason)
 }
 
 // length writes a duration as people read it.
@@ -302,7 +303,7 @@ func length(d time.Duration) string {
 	if d >= time.Second {
 		return fmt.Sprintf("%.2f s", d.Seconds())
 	}
-	return wording.Milliseconds(d)
+	return age.Milliseconds(d)
 }
 
 // ordinal says at which place: first, second, or the 12th.

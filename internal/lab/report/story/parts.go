@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/age"
+	"github.com/conchlock/conch/internal/text/words"
 )
 
 // finish puts the parts into order and words, and leaves out a peer's own work
@@ -34,7 +35,7 @@ func (p *Part) words() string {
 	}
 	switch p.Kind {
 	case Message:
-		return fmt.Sprintf("%s from %s to %s", plain(p.Message), p.Peer, p.Other)
+		return fmt.Sprintf("%s from %s to %s", words.Quote(p.Message), p.Peer, p.Other)
 	case Inside:
 		return fmt.Sprintf("%s was inside, with fencing token %d%s", p.Peer, p.Token, why)
 	case Wish:
@@ -78,20 +79,20 @@ func (s *Story) table() []string {
 			shorts += s.Parts[i].Took
 		}
 	}
-	lines := []string{fmt.Sprintf("It waited %s:", wording.Milliseconds(s.Waited))}
+	lines := []string{fmt.Sprintf("It waited %s:", age.Milliseconds(s.Waited))}
 	for i := range s.Parts {
 		p := &s.Parts[i]
 		if short > 1 && isShort(p) {
 			continue
 		}
-		line := fmt.Sprintf("  %9s  %s", wording.Milliseconds(p.Took), p.Text)
+		line := fmt.Sprintf("  %9s  %s", age.Milliseconds(p.Took), p.Text)
 		if p.Largest && len(s.Parts) > 1 {
 			line += "  <- the longest"
 		}
 		lines = append(lines, line)
 	}
 	if short > 1 {
-		lines = append(lines, fmt.Sprintf("  %9s  in %d short parts", wording.Milliseconds(shorts), short))
+		lines = append(lines, fmt.Sprintf("  %9s  in %d short parts", age.Milliseconds(shorts), short))
 	}
 	if skewed {
 		lines = append(lines, "  The peers' clocks disagree; parts that would be negative are cut.")
@@ -113,7 +114,7 @@ func (s *Story) Lines() []string {
 	case s.ClockBack:
 		title += ", after it asked (its clock was set back in between)."
 	default:
-		title += fmt.Sprintf(", %s after it asked.", wording.Milliseconds(s.Waited))
+		title += fmt.Sprintf(", %s after it asked.", age.Milliseconds(s.Waited))
 	}
 	lines := []string{title, s.Because}
 	width := 0

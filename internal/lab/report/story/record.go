@@ -10,7 +10,7 @@ import (
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/lab/history"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -147,12 +147,11 @@ func CollectAll(events iter.Seq[*history.Merged], lock string) []*Stories {
 
 // quotedList lists the locks for an error, not endlessly many.
 func quotedList(all []string) string {
-	const most = 5
 	var names []string
 	for _, lock := range all {
 		names = append(names, fmt.Sprintf("%q", lock))
 	}
-	return wording.Some(names, most)
+	return words.List(names)
 }
 
 // add takes one event.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/conchlock/conch/algo"
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -125,7 +125,7 @@ func (t *tale) company() string {
 	for _, enter := range t.beside {
 		list = append(list, fmt.Sprintf("%s (%s)", enter.Peer, mention(enter)))
 	}
-	return "beside " + wording.Some(list, most)
+	return "beside " + words.Some(list, most)
 }
 
 // mention names the hold of an entry by its token, and says how much of the lock it took.

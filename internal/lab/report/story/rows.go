@@ -3,12 +3,9 @@ package story
 import (
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
-	"unicode"
 
-	"github.com/conchlock/conch/internal/lab/report/wording"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -94,7 +91,7 @@ func (r *Row) Text() string {
 			clauses = append(clauses, c.Did+" ("+c.Why+")")
 		}
 	}
-	return string(r.Peer) + " " + wording.List(clauses)
+	return string(r.Peer) + " " + words.Join(clauses, "and")
 }
 
 // clauses says what a peer did in one step.
@@ -117,7 +114,7 @@ func (t *tale) clauses(nodes []*node) []Clause {
 			}
 			c.Events = append(c.Events, told(nodes[i]))
 		}
-		c.Did, c.Why = "sends "+plain(n.Message.Kind)+" to "+wording.List(to), plain(n.Reason)
+		c.Did, c.Why = "sends "+words.Quote(n.Message.Kind)+" to "+words.Join(to, "and"), words.Quote(n.Reason)
 		clauses = append(clauses, c)
 	}
 	return clauses
@@ -133,7 +130,7 @@ func told(n *node) Event {
 
 // did says what happened, and why.
 func (t *tale) did(n *node) (did, why string) {
-	why = plain(n.Reason)
+	why = words.Quote(n.Reason)
 	switch n.Kind {
 	case trace.Request:
 		if n == t.request {
@@ -166,9 +163,9 @@ func (t *tale) did(n *node) (did, why string) {
 		}
 		return "starts again", ""
 	case trace.Receive, trace.Note:
-		return plain(trace.Phrase(&n.Event)), ""
+		return words.Quote(trace.Phrase(&n.Event)), ""
 	}
-	return plain(trace.Phrase(&n.Event)), why
+	return words.Quote(trace.Phrase(&n.Event)), why
 }
 
 // hadToken says in which hold a peer was killed.
@@ -192,13 +189,4 @@ func (t *tale) endedWith(n *node) *node {
 // sameMessage says that b is sent in the same words as a.
 func sameMessage(a, b *node) bool {
 	return b.Kind == trace.Send && a.Message.Kind == b.Message.Kind && a.Reason == b.Reason
-}
-
-// plain makes words from a trace safe to print.
-func plain(words string) string {
-	if strings.ContainsFunc(words, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		quoted := strconv.Quote(words)
-		return quoted[1 : len(quoted)-1]
-	}
-	return words
 }
