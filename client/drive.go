@@ -120,27 +120,40 @@ func (c *Client) finish(number int) {
 func (c *Client) live(ctx context.Context, patient bool) (*session, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if rounds := c.rounds; !c.connected() {
-		c.callers++
-		defer func() { c.callers-- }()
+
+	if !c.connected() {
+		rounds := c.search.rounds
+		removeCaller := c.search.addCaller()
+		defer removeCaller()
 		if !c.dialed {
-			defer time.AfterFunc(reservation.ShortOutage, c.warnOfLongWait).Stop()
+			warning := time.AfterFunc(reservation.ShortOutage, c.warnOfLongWait)
+			defer warning.Stop()
 		}
-		c.wanted.announce()
+
 		c.step(failover.Event{Kind: failover.Want})
 		c.await(ctx, &c.changed, func() bool {
-			return c.connected() || c.rounds != rounds && c.failure != nil && !(patient && errors.Is(c.failure, ErrNoPeer))
+			waitsOn := patient && errors.Is(c.search.failure, ErrNoPeer)
+			givesUp := c.search.failedSince(rounds) && !waitsOn
+			return c.connected() || givesUp
 		})
 	}
+
 	switch {
 	case c.ctx.Err() != nil:
 		return nil, conch.ErrClosed
 	case c.connected():
 		return c.session, nil
 	case ctx.Err() != nil:
-		return nil, cause(ctx, c.failure)
+		return nil, cause(ctx, c.search.failure)
 	}
-	return nil, c.failure
+	return nil, c.search.failure
+}
+
+// warnOfLongWait is called when a call has waited for longer than a short outage lasts.
+func (c *Client) warnOfLongWait() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.search.warnOnce()
 }
 
 // connected reports whether the client has a session with a connection. The caller holds c.mu.

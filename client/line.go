@@ -71,7 +71,7 @@ func (c *Client) errorInLine(ctx context.Context, caller *line.Caller) error {
 	case errors.Is(context.Cause(ctx), errIsOwner):
 		return errIsOwner
 	case ctx.Err() != nil && !c.connected():
-		return cause(ctx, c.failure)
+		return cause(ctx, c.search.failure)
 	case ctx.Err() != nil:
 		return fault.Wait{Text: "waits for the lock behind other callers in this program"}.Wrap(context.Cause(ctx))
 	}
