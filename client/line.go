@@ -16,7 +16,42 @@ import (
 	conchv1 "github.com/conchlock/conch/proto/conch/v1"
 )
 
-// This file keeps the callers of a busy lock in the client. Package line has the rule.
+// callerLines keeps the callers of a busy lock in the client. Package line has the rule for their turns, and
+// callerLines does the waiting. Every request for a lock begins at its method request.
+type callerLines struct {
+	c           *Client
+	pacer       locker.Pacer  // for reports of progress
+	ownerChecks chan struct{} // a semaphore for isOwner
+
+	// The client's mutex protects the rest.
+	line.Lines
+	watches map[string]*sharedWatch // by lock
+}
+
+func newCallerLines(c *Client) *callerLines {
+	return &callerLines{c: c, ownerChecks: make(chan struct{}, maxOwnerChecks), watches: make(map[string]*sharedWatch)}
+}
+
+// request is Client.request after any wait in a line. It returns errIsOwner if the caller belongs in the
+// line of its owner.
+func (l *callerLines) request(ctx context.Context, key line.Key, lock string, o locker.Request) (locker.Hold, error) {
+	caller := l.enterLine(key, o.Share)
+	defer l.leaveLine(key, caller)
+	if caller == nil {
+		return l.c.request(ctx, lock, o)
+	}
+
+	waiting, unbind := o.Work.Bind(ctx)
+	waiting, stop := l.untilOwner(waiting, key, o.Claim)
+	err := l.awaitTurn(waiting, key, caller, o.Listener())
+	stop()
+	unbind()
+	if err != nil {
+		return nil, err
+	}
+
+	return l.c.request(l.passTurn(ctx, caller, o.Claim), lock, o)
+}
 
 // lineOf returns the line of a request.
 func lineOf(lock string, o *locker.Request) line.Key {
@@ -32,46 +67,46 @@ func lineOf(lock string, o *locker.Request) line.Key {
 	}
 }
 
-func (c *Client) enterLine(key line.Key, share algo.Share) *line.Caller {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (l *callerLines) enterLine(key line.Key, share algo.Share) *line.Caller {
+	l.c.mu.Lock()
+	defer l.c.mu.Unlock()
 	// Sharers enter together, and steps fail together when their reservation ends.
-	return c.lines.Enter(key, !share.Whole() || key.Step)
+	return l.Enter(key, !share.Whole() || key.Step)
 }
 
-func (c *Client) leaveLine(key line.Key, caller *line.Caller) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.lines.Leave(key, caller)
+func (l *callerLines) leaveLine(key line.Key, caller *line.Caller) {
+	l.c.mu.Lock()
+	defer l.c.mu.Unlock()
+	l.Leave(key, caller)
 }
 
 // awaitTurn waits until a caller in line may send its request.
-func (c *Client) awaitTurn(ctx context.Context, key line.Key, caller *line.Caller, tell locker.Progress) error {
-	defer tell.Report(func(ctx context.Context) { c.progressInLine(ctx, key.Lock, tell) })()
+func (l *callerLines) awaitTurn(ctx context.Context, key line.Key, caller *line.Caller, tell locker.Progress) error {
+	defer tell.Report(func(ctx context.Context) { l.progressInLine(ctx, key.Lock, tell) })()
 	select {
 	case <-caller.Done:
 	case <-ctx.Done():
-	case <-c.ctx.Done():
+	case <-l.c.ctx.Done():
 	}
 
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	err := c.errorInLine(ctx, caller)
+	l.c.mu.Lock()
+	defer l.c.mu.Unlock()
+	err := l.errorInLine(ctx, caller)
 	if err != nil {
-		c.lines.Leave(key, caller) // The line must not wait for the end of the caller's last report.
+		l.Leave(key, caller) // The line must not wait for the end of the caller's last report.
 	}
 	return err
 }
 
 // errorInLine returns why a caller's wait in line has failed, or nil. The caller holds c.mu.
-func (c *Client) errorInLine(ctx context.Context, caller *line.Caller) error {
+func (l *callerLines) errorInLine(ctx context.Context, caller *line.Caller) error {
 	switch {
-	case c.ctx.Err() != nil:
+	case l.c.ctx.Err() != nil:
 		return conch.ErrClosed
 	case errors.Is(context.Cause(ctx), errIsOwner):
 		return errIsOwner
-	case ctx.Err() != nil && !c.connected():
-		return cause(ctx, c.search.failure)
+	case ctx.Err() != nil && !l.c.connected():
+		return cause(ctx, l.c.search.failure)
 	case ctx.Err() != nil:
 		return fault.Wait{Text: "waits for the lock behind other callers in this program"}.Wrap(context.Cause(ctx))
 	}
@@ -84,11 +119,11 @@ const ownerLead = 5 * time.Millisecond
 
 // passTurn returns the context for the request of a caller that has its turn. With that context, the line
 // moves on when the request is written.
-func (c *Client) passTurn(ctx context.Context, caller *line.Caller, claim reservation.Claim) context.Context {
+func (l *callerLines) passTurn(ctx context.Context, caller *line.Caller, claim reservation.Claim) context.Context {
 	sent := sync.OnceFunc(func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.lines.Sent(caller)
+		l.c.mu.Lock()
+		defer l.c.mu.Unlock()
+		l.Sent(caller)
 	})
 	if claim.Purpose != reservation.Plain {
 		return local.WhenSent(ctx, func() { time.AfterFunc(ownerLead, sent) })
@@ -106,65 +141,65 @@ type sharedWatch struct {
 }
 
 // progressInLine reports the progress of a caller that the peer does not know yet, until ctx ends.
-func (c *Client) progressInLine(ctx context.Context, lock string, tell locker.Progress) {
-	w := c.joinWatch(lock)
-	defer c.leaveWatch(lock, w)
+func (l *callerLines) progressInLine(ctx context.Context, lock string, tell locker.Progress) {
+	w := l.joinWatch(lock)
+	defer l.leaveWatch(lock, w)
 
-	for told := c.nextView(ctx, w, nil); told != nil; told = c.nextView(ctx, w, told) {
+	for told := l.nextView(ctx, w, nil); told != nil; told = l.nextView(ctx, w, told) {
 		tellProgress(tell, lock, told)
-		c.pacer.Rest(ctx, lock)
+		l.pacer.Rest(ctx, lock)
 	}
 }
 
 // nextView waits for another view than the one that a caller knows. It returns nil if ctx ends first.
-func (c *Client) nextView(ctx context.Context, w *sharedWatch, known *conchv1.WatchViewResponse) *conchv1.WatchViewResponse {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.await(ctx, &w.changed, func() bool { return w.latest != known }) {
+func (l *callerLines) nextView(ctx context.Context, w *sharedWatch, known *conchv1.WatchViewResponse) *conchv1.WatchViewResponse {
+	l.c.mu.Lock()
+	defer l.c.mu.Unlock()
+	if !l.c.await(ctx, &w.changed, func() bool { return w.latest != known }) {
 		return nil
 	}
 	return w.latest
 }
 
-func (c *Client) joinWatch(lock string) *sharedWatch {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	w := c.watches[lock]
+func (l *callerLines) joinWatch(lock string) *sharedWatch {
+	l.c.mu.Lock()
+	defer l.c.mu.Unlock()
+	w := l.watches[lock]
 	if w == nil {
-		ctx, stop := context.WithCancel(c.ctx)
+		ctx, stop := context.WithCancel(l.c.ctx)
 		w = &sharedWatch{stop: stop}
-		c.watches[lock] = w
+		l.watches[lock] = w
 		if ctx.Err() == nil { // Otherwise Close may already be waiting for c.work.
-			c.work.Go(func() { c.runWatch(ctx, lock, w) })
+			l.c.work.Go(func() { l.runWatch(ctx, lock, w) })
 		}
 	}
 	w.users++
 	return w
 }
 
-func (c *Client) leaveWatch(lock string, w *sharedWatch) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (l *callerLines) leaveWatch(lock string, w *sharedWatch) {
+	l.c.mu.Lock()
+	defer l.c.mu.Unlock()
 	w.users--
 	if w.users == 0 {
 		w.stop()
-		delete(c.watches, lock)
+		delete(l.watches, lock)
 	}
 }
 
 // runWatch watches a lock at the peer of each session in turn. If a peer refuses the watch, the callers
 // wait without reports.
-func (c *Client) runWatch(ctx context.Context, lock string, w *sharedWatch) {
+func (l *callerLines) runWatch(ctx context.Context, lock string, w *sharedWatch) {
 	for ctx.Err() == nil {
-		s, err := c.live(ctx, true)
+		s, err := l.c.live(ctx, true)
 		if err != nil {
 			return
 		}
 
 		serving, cancel := during(ctx, s.serving)
 		s.watchLock(serving, &conchv1.WatchViewRequest{Lock: lock}, func(answer *conchv1.WatchViewResponse) {
-			c.mu.Lock()
-			defer c.mu.Unlock()
+			l.c.mu.Lock()
+			defer l.c.mu.Unlock()
 			w.latest = answer
 			w.changed.announce()
 		})
