@@ -3,7 +3,7 @@ package certs
 import (
 	"cmp"
 	"crypto/ecdsa"
-	"crypto/rand"
+	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -132,17 +132,24 @@ func (a *Authority) issue(key *ecdsa.PrivateKey, id Identity, uri *url.URL, host
 	return sign(cert, a.cert, key, a.key, now, until)
 }
 
-// sign completes a certificate, has it signed, and encodes it.
+// sign completes a certificate, has it signed, and encodes it. The same arguments give the same bytes.
 func sign(cert, parent *x509.Certificate, key *ecdsa.PrivateKey, by any, now, until time.Time) (Files, error) {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
+	// Without a random source, ECDSA follows RFC 6979.
+	create := func() ([]byte, error) { return x509.CreateCertificate(nil, cert, parent, &key.PublicKey, by) }
+	cert.SerialNumber, cert.NotBefore, cert.NotAfter = big.NewInt(1), now.Add(-skew), until
+	draft, err := create()
 	if err != nil {
 		return Files{}, err
 	}
-	cert.SerialNumber, cert.NotBefore, cert.NotAfter = serial, now.Add(-skew), until
-	signed, err := x509.CreateCertificate(rand.Reader, cert, parent, &key.PublicKey, by)
+
+	// Certificates that differ in anything need different serial numbers.
+	hash := sha256.Sum256(draft)
+	cert.SerialNumber = new(big.Int).SetBytes(hash[:16])
+	signed, err := create()
 	if err != nil {
 		return Files{}, err
 	}
+
 	private, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return Files{}, err

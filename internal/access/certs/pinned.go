@@ -60,6 +60,8 @@ func (a *Authority) Certify(key *ecdsa.PrivateKey, id Identity, hosts []string, 
 
 // CertifyMember is Certify for a member. The certificate is valid as long as the CA's, so no clock
 // matters. Expiry would protect nothing, because each member has the CA's key.
+//
+// It is the same at each start, because a browser's exception is for one certificate.
 func (a *Authority) CertifyMember(key *ecdsa.PrivateKey, name string, hosts []string) (*tls.Certificate, error) {
 	return a.Certify(key, Identity{Kind: Peer, Name: name}, hosts, a.cert.NotBefore.Add(skew), a.cert.NotAfter)
 }
