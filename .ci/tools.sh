@@ -215,6 +215,8 @@ need_prometheus() {
 # need_module_tools does the same for the other modules.
 need_module_tools() {
 	need chromium
+	need pk12util libnss3-tools
+	need openssl
 	need_pytest
 	export PYTHON=$python # packaging/release builds the wheel with this interpreter.
 	need_postgres

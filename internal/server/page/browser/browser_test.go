@@ -28,8 +28,7 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) int {
-	path := chromium()
-	if path == "" {
+	if chromium() == "" {
 		fmt.Println("There is no Chromium in PATH, so the page is not tested. On Debian: apt-get install chromium")
 		return m.Run()
 	}
@@ -44,26 +43,32 @@ func run(m *testing.M) int {
 	if out, err := build.CombinedOutput(); err != nil {
 		panic(string(out))
 	}
-	options := []chromedp.ExecAllocatorOption{
-		chromedp.ExecPath(path), chromedp.UserDataDir(filepath.Join(dir, "profile")),
+	ctx, end, err := launch(filepath.Join(dir, "profile"))
+	if err != nil {
+		panic(err)
+	}
+	defer end()
+	browser = ctx
+	return m.Run()
+}
+
+// launch starts Chromium with the profile in a directory.
+func launch(profile string, options ...chromedp.ExecAllocatorOption) (_ context.Context, end func(), _ error) {
+	options = append(options,
+		chromedp.ExecPath(chromium()), chromedp.UserDataDir(profile),
 		chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun,
 		chromedp.WSURLReadTimeout(patience),
-	}
+	)
 	for _, flag := range []string{"disable-quic", "disable-background-networking", "disable-component-update", "disable-sync", "hide-scrollbars"} {
 		options = append(options, chromedp.Flag(flag, true))
 	}
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
 	}
-	ctx, end := chromedp.NewExecAllocator(context.Background(), options...)
-	defer end()
-	ctx, end = chromedp.NewContext(ctx, chromedp.WithErrorf(func(string, ...any) {})) // it complains of news from a newer browser
-	defer end()
-	if err := chromedp.Do(ctx); err != nil {
-		panic(err)
-	}
-	browser = ctx
-	return m.Run()
+
+	ctx, endProcess := chromedp.NewExecAllocator(context.Background(), options...)
+	ctx, endTab := chromedp.NewContext(ctx, chromedp.WithErrorf(func(string, ...any) {})) // it complains of news from a newer browser
+	return ctx, func() { endTab(); endProcess() }, chromedp.Do(ctx)
 }
 
 func chromium() string {
@@ -125,7 +130,8 @@ func open(t *testing.T, address string, before ...chromedp.Action[chromedp.Void]
 			if err != nil {
 				return
 			}
-			if m.Type == "error" || m.IsException() {
+			isBrokenStream := strings.HasSuffix(m.URL, "/api/live") // The page shows that itself.
+			if (m.Type == "error" && !isBrokenStream) || m.IsException() {
 				t.Errorf("the page reports: %s", m)
 			}
 		}

@@ -92,6 +92,13 @@ func TestManyTabs(t *testing.T) {
 		p.says("#runs", "succeeded")
 		p.says("#health h2", "Job invoices has failed.")
 	}
+
+	// The newest tab reads the stream for all, until it goes elsewhere.
+	tabs[7].do(chromedp.Navigate("about:blank"))
+	o.job("payroll", "month", 3)
+	for _, p := range tabs[:7] {
+		p.says("#health h2", "2 jobs have failed.")
+	}
 }
 
 func TestJobsWithLongNames(t *testing.T) {

@@ -1,7 +1,7 @@
 const patience = 4000; // milliseconds without a byte after which a connection is dead. The server sends a beat each second.
 const retry = 1000; // milliseconds before the next connection
 
-export const noAnswer = "The server of this page does not answer. The page keeps trying.";
+const noAnswer = "The server of this page does not answer. The page keeps trying.";
 
 // failureOf returns a sentence about a connection that has ended with a status, or without one.
 function failureOf(status?: number): string {
@@ -23,8 +23,9 @@ export class Stream {
   private closed = false;
   private timer?: number; // gives up the connection, or begins the next one
 
-  // Take is called with the data of each event, and lost with a sentence after each connection that has failed.
-  constructor(private readonly address: string, private readonly take: (data: string) => void, private readonly lost: (why: string) => void) {
+  // Take is called whenever bytes arrive, with the data of the events that they complete. Lost is called with
+  // a sentence after each connection that has failed.
+  constructor(private readonly address: string, private readonly take: (events: string[]) => void, private readonly lost: (why: string) => void) {
     void this.connect();
   }
 
@@ -63,9 +64,7 @@ export class Stream {
 
       const lines = (rest + chunk.value).split("\n");
       rest = lines.pop() ?? "";
-      for (const line of lines.filter((l: string): boolean => l.startsWith("data: "))) {
-        this.take(line.slice("data: ".length));
-      }
+      this.take(lines.filter((l: string): boolean => l.startsWith("data: ")).map((l: string): string => l.slice("data: ".length)));
     }
   }
 

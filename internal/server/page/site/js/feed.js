@@ -1,17 +1,16 @@
-import { noAnswer, Stream } from "./stream.js";
+import { Stream } from "./stream.js";
 const patience = 6000;
 export class Feed {
     take;
     lost;
-    worker;
+    address = new URL("api/live", location.href).href;
+    tabs;
+    stream;
+    turn = 0;
     timer;
     constructor(take, lost) {
         this.take = take;
         this.lost = lost;
-        if (typeof SharedWorker === "undefined") {
-            this.connectAlone();
-            return;
-        }
         this.join();
         document.addEventListener("freeze", () => this.leave());
         document.addEventListener("resume", () => this.join());
@@ -19,36 +18,56 @@ export class Feed {
         addEventListener("pageshow", () => this.join());
     }
     join() {
-        if (this.worker) {
+        if (this.tabs) {
             return;
         }
-        this.worker = new SharedWorker(new URL("relay.js", import.meta.url), { type: "module" });
-        this.worker.port.onmessage = ({ data }) => {
-            this.expectMore();
-            if (data.news) {
-                this.take(JSON.parse(data.news));
-            }
-            else if (data.lost) {
-                this.lost(data.lost);
-            }
-        };
-        this.expectMore();
+        this.tabs = new BroadcastChannel(this.address);
+        this.tabs.onmessage = ({ data }) => this.hear(data);
+        this.takeOver();
     }
-    leave(why = "The page was in the background, and is connecting again.") {
+    leave() {
+        if (this.stream) {
+            this.tell({ ends: true });
+        }
+        this.stop();
+        this.tabs?.close();
+        this.tabs = undefined;
+        this.lost("The page was in the background, and is connecting again.");
+    }
+    takeOver() {
+        this.stop();
+        this.turn = Math.max(Date.now(), this.turn + 1) + Math.random();
+        this.tell({ begins: true });
+        this.stream = new Stream(this.address, (news) => this.tell({ news }), (lost) => this.tell({ lost }));
+    }
+    stop() {
         clearTimeout(this.timer);
-        this.worker?.port.postMessage("leave");
-        this.worker?.port.close();
-        this.worker = undefined;
-        this.lost(why);
+        this.stream?.close();
+        this.stream = undefined;
     }
-    expectMore() {
-        clearTimeout(this.timer);
-        this.timer = setTimeout(() => {
-            this.leave(noAnswer);
-            this.join();
-        }, patience);
+    tell(parts) {
+        const message = { ...parts, turn: this.turn };
+        this.tabs?.postMessage(message);
+        this.deliver(message);
     }
-    connectAlone() {
-        new Stream("api/live", (data) => this.take(JSON.parse(data)), this.lost);
+    hear(message) {
+        if (message.turn < this.turn) {
+            if (message.begins && this.stream) {
+                this.takeOver();
+            }
+            return;
+        }
+        this.stop();
+        this.turn = message.turn;
+        this.timer = setTimeout(() => this.takeOver(), message.ends ? 0 : patience);
+        this.deliver(message);
+    }
+    deliver({ news = [], lost }) {
+        for (const text of news) {
+            this.take(JSON.parse(text));
+        }
+        if (lost) {
+            this.lost(lost);
+        }
     }
 }

@@ -1,6 +1,6 @@
 const patience = 4000;
 const retry = 1000;
-export const noAnswer = "The server of this page does not answer. The page keeps trying.";
+const noAnswer = "The server of this page does not answer. The page keeps trying.";
 function failureOf(status) {
     switch (status) {
         case 404:
@@ -55,9 +55,7 @@ export class Stream {
             this.expectMore();
             const lines = (rest + chunk.value).split("\n");
             rest = lines.pop() ?? "";
-            for (const line of lines.filter((l) => l.startsWith("data: "))) {
-                this.take(line.slice("data: ".length));
-            }
+            this.take(lines.filter((l) => l.startsWith("data: ")).map((l) => l.slice("data: ".length)));
         }
     }
     expectMore() {
