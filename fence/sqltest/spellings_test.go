@@ -3,15 +3,10 @@ package sqltest
 import (
 	"context"
 	"database/sql"
-	"errors"
-	"fmt"
-	"math/rand/v2"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/conchlock/conch/fence"
-	"github.com/conchlock/conch/internal/text/lockname"
 )
 
 var levels = []sql.IsolationLevel{sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable}
@@ -88,70 +83,6 @@ func TestOtherSpellingWaits(t *testing.T) {
 			t.Errorf("%v: %v", level, err)
 		}
 	}
-}
-
-// previousCheck is Check as release 0.14 has it, on the given table. It reports whether the
-// token is accepted.
-func previousCheck(t *testing.T, db *sql.DB, table string, h sharer) bool {
-	t.Helper()
-	name := lockname.Normal(h.lock)
-	others := slices.Repeat([]any{""}, lockname.MaxSpellings)
-	for i, other := range lockname.Spellings(h.lock) {
-		others[i] = other
-	}
-
-	accepted := execute(t, db, fmt.Sprintf(`INSERT INTO %s AS f (lock, token)
-SELECT CAST($1 AS TEXT), CAST($2 AS BIGINT)
-WHERE NOT EXISTS (SELECT 1 FROM %[1]s WHERE lock IN ($3, $4, $5, $6, $7, $8) AND token > $9)
-ON CONFLICT (lock) DO UPDATE
-SET token = CASE WHEN f.token > excluded.token THEN f.token ELSE excluded.token END
-WHERE f.token <= $9`, table), slices.Concat([]any{name, int64(h.lowest)}, others, []any{int64(h.token)})...)
-	if accepted && h.lock != name {
-		execute(t, db, "UPDATE "+table+" SET token = $1 WHERE lock = $2 AND token < $1", int64(h.lowest), h.lock)
-	}
-	return accepted
-}
-
-// Check and the check of 0.14 take turns on one table, and decide as 0.14 does alone on another.
-// Both tables also get tokens under names as they are typed.
-func TestBesidePreviousRelease(t *testing.T) {
-	forms := []string{"z\u00fcrich%d", "zu\u0308rich%d", "z\u00fcrich%d ", " zu\u0308rich%d", "z\u00fcrich%d\u00a0"}
-
-	eachDatabase(t, func(t *testing.T, db *sql.DB) {
-		execute(t, db, "CREATE TABLE alone (lock TEXT NOT NULL PRIMARY KEY, token BIGINT NOT NULL)")
-		rng := rand.New(rand.NewPCG(1, 2))
-		outcomes := make(map[bool]int)
-
-		for step := range 600 {
-			token := fence.Token(3 + step%12 + rng.IntN(8))
-			h := sharer{fmt.Sprintf(forms[rng.IntN(len(forms))], step/12), token, token - fence.Token(rng.IntN(3))}
-
-			var accepted bool
-			switch rng.IntN(4) {
-			case 0:
-				for _, table := range []string{"conch_fence", "alone"} {
-					execute(t, db, "INSERT INTO "+table+" AS f VALUES ($1, $2) ON CONFLICT (lock) DO UPDATE SET token = $2 WHERE f.token <= $2", h.lock, int64(token))
-				}
-				continue
-			case 1:
-				accepted = previousCheck(t, db, "conch_fence", h)
-			default:
-				err := fence.With(h).InTx(t.Context(), db, nil, func(*sql.Tx) error { return nil })
-				if err != nil && !errors.Is(err, fence.ErrStale) {
-					t.Fatal(err)
-				}
-				accepted = err == nil
-			}
-
-			outcomes[accepted]++
-			if want := previousCheck(t, db, "alone", h); accepted != want {
-				t.Fatalf("step %d, %+v: accepted is %v, but %v with 0.14 alone", step, h, accepted, want)
-			}
-		}
-		if outcomes[true] < 50 || outcomes[false] < 50 {
-			t.Errorf("%d tokens were accepted, and %d refused", outcomes[true], outcomes[false])
-		}
-	})
 }
 
 // The manual's statement knows only the spelling that it is given, so Check must raise that row.

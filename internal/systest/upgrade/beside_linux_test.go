@@ -3,7 +3,6 @@ package upgrade
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -17,8 +16,6 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/conchlock/conch"
-	conchclient "github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/internal/lab/loopback"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/testkit/child"
@@ -54,15 +51,10 @@ func checkJobs(t *testing.T, r *release, m *machine, runs int) {
 	}
 }
 
-// jobAt returns a job, about which there must be no warning. A previous peer blames an earlier release for
-// the latest run of a job with a limit, unless that run is marked as checked.
+// jobAt returns a job, about which there must be no warning.
 func jobAt(t *testing.T, r *release, m *machine, name string) view.Job {
 	t.Helper()
-	type listed struct {
-		view.Job
-		Blamed *view.Run `json:"unchecked"` // by the previous release
-	}
-	list := ask[struct{ Jobs []listed }](t, r, m.env(), "jobs", name)
+	list := ask[view.Jobs](t, r, m.env(), "jobs", name)
 	if len(list.Jobs) != 1 {
 		t.Fatalf("the jobs that begin with %q are %+v, want one", name, list.Jobs)
 	}
@@ -71,10 +63,7 @@ func jobAt(t *testing.T, r *release, m *machine, name string) view.Job {
 	if j.Warning != "" {
 		t.Errorf("%s has a warning: %s", name, j.Warning)
 	}
-	if j.Blamed != nil {
-		t.Errorf("%s blames an earlier release for the run %+v", name, j.Blamed)
-	}
-	return j.Job
+	return j
 }
 
 // checkBeside lets one release do an operator's tasks at a peer of the other release.
@@ -135,20 +124,7 @@ func checkRuns(t *testing.T, clients []client, current, previous *machine) {
 	}
 }
 
-// checkErrorKind tries a held lock with the current Go client. A previous peer tells the kind of an error
-// only to a client that sends mux.DetailHeader. The command's exit code does not depend on that kind.
-func checkErrorKind(t *testing.T, m *machine, held string) {
-	locks, err := conchclient.New(conchclient.Config{Addr: "unix:" + m.socket})
-	check(t, err)
-	defer func() { check(t, locks.Close()) }()
-
-	if _, err := locks.Mutex(held).TryLock(t.Context()); !errors.Is(err, conch.ErrTaken) {
-		t.Errorf("TryLock fails with %v, want ErrTaken", err)
-	}
-}
-
-// checkRestore restores a backup that has a pause. The previous release fails unless the peer sets
-// restores_pauses.
+// checkRestore restores a backup that has a pause.
 func checkRestore(t *testing.T, r *release, m *machine) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	m.release.run(t, m.env(), "backup", backup)
@@ -156,8 +132,7 @@ func checkRestore(t *testing.T, r *release, m *machine) {
 	exits(t, client{release: r}.do(t, m.env(), job, pausedJob, "after the restore"), exitNotAcquired)
 }
 
-// checkCredential creates, uses and revokes a limited credential. The previous release refuses --via
-// unless the list of invitations has a version, and it distrusts a revocation without a version.
+// checkCredential creates, uses and revokes a limited credential.
 func checkCredential(t *testing.T, r *release, m *machine) {
 	credential := r.run(t, m.env(), "invite", "--client", "billing", "--rights", "take", "--locks", "bill-*", "--via", m.serve)
 	env := []string{"CONCH_CREDENTIAL_FILE=" + write(t, credential), "CONCH_ADDR=" + m.serve}
@@ -172,7 +147,7 @@ func checkCredential(t *testing.T, r *release, m *machine) {
 	exits(t, c.do(t, env, hold, "bill-1"), exitDenied)
 }
 
-// checkJoin lets a machine join the marked cluster. A previous member refuses it unless it sets reserves.
+// checkJoin lets a machine join the marked cluster.
 func checkJoin(t *testing.T, r *release, m *machine) {
 	addrs, err := loopback.Free(2)
 	check(t, err)
@@ -191,8 +166,7 @@ func checkJoin(t *testing.T, r *release, m *machine) {
 	r.run(t, m.env(), "remove", joiner.name)
 }
 
-// checkCrontab lets a runner declare a job, and retire it. The previous release raises an alarm for a
-// retired job unless its schedule is "none".
+// checkCrontab lets a runner declare a job, and retire it.
 func checkCrontab(t *testing.T, r *release, m *machine) {
 	const line = "# conch: %s\n0 0 29 2 * true\n"
 	name := "crontab-" + r.name

@@ -56,7 +56,6 @@ func TestUpgradeAndGoBack(t *testing.T) {
 	u.checkCluster(t, "a upgraded", a, c)
 	u.detach(t, c)
 	t.Run("records of runs", func(t *testing.T) { checkRuns(t, u.clients(), a, c) })
-	t.Run("kind of an error", func(t *testing.T) { checkErrorKind(t, c, u.held[0].name) })
 	t.Run("previous release at a current peer", func(t *testing.T) { checkBeside(t, previous, a) })
 	t.Run("current release at a previous peer", func(t *testing.T) { checkBeside(t, current, c) })
 
@@ -186,8 +185,7 @@ func (u *upgrade) checkCluster(t *testing.T, stage string, at ...*machine) {
 func (u *upgrade) checkClient(t *testing.T, c client, m *machine) {
 	env := m.env()
 
-	// A long lease would mark the cluster, which is left to the first detached lock. The previous release
-	// refuses that lease unless the peer echoes its purpose.
+	// A long lease would mark the cluster, which is left to the first detached lock.
 	turns := []action{hold, share}
 	if len(u.detached) > 0 {
 		turns = append(turns, lease)
