@@ -2,9 +2,6 @@ package ask
 
 import (
 	"encoding/json"
-	"net"
-	"net/http"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,7 +10,6 @@ import (
 	"github.com/conchlock/conch/cmd/conch/conchtest"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/testkit/longtest"
-	"github.com/conchlock/conch/internal/testkit/system"
 	"github.com/conchlock/conch/view"
 )
 
@@ -25,22 +21,6 @@ func pastHolds(t *testing.T, addr, lock string) (past view.Holds) {
 		t.Fatalf("%v: %s", err, errs)
 	}
 	return past
-}
-
-// A peer of 0.14 answers every call that it does not know with the HTTP status 404.
-func TestHistoryAtPeerWithoutOneIsUnknown(t *testing.T) {
-	path := filepath.Join(system.ShortDir(t), "old.sock")
-	socket, err := net.Listen("unix", path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	old := &http.Server{Handler: http.NotFoundHandler(), Protocols: new(http.Protocols)}
-	old.Protocols.SetHTTP1(true)
-	old.Protocols.SetUnencryptedHTTP2(true)
-	go func() { _ = old.Serve(socket) }()
-	defer func() { _ = old.Close() }()
-
-	conchtest.Refuses(t, program(), "history --addr unix:"+path, exit.Unknown, "upgrade that peer")
 }
 
 func TestHistoryTellsWhyACommandEnded(t *testing.T) {

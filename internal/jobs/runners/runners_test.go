@@ -79,8 +79,8 @@ func TestVersionsAndStandbys(t *testing.T) {
 func TestReleasesOfRunners(t *testing.T) {
 	v := deployed(label("web4", "new"), label("web3", "new"), label("web2", "new"), label("web5", "new"), "no runner")
 	l := &v.Locks[0]
-	l.Holder.Release = "0.14.0"
-	for i, release := range []string{"earlier", "0.14.0", "earlier", "", "0.15.0"} {
+	l.Holder.Release = "0.15.0"
+	for i, release := range []string{"0.16.0", "0.15.0", "0.16.0", "", "0.17.0"} {
 		l.Waiters[i].Release = release
 	}
 	jobs := []view.Job{check()}
@@ -90,11 +90,11 @@ func TestReleasesOfRunners(t *testing.T) {
 			t.Errorf("got %q, want the end %q", got, want)
 		}
 	}
-	wantEnd(". Conch's release: 0.14.0 on web1 and web3; <0.14 on web2 and web4; unknown on web5.")
+	wantEnd(". Conch's release: 0.15.0 on web1 and web3; 0.16.0 on web2 and web4; unknown on web5.")
 
 	// A runner whose peer does not answer may have been restarted since.
 	l.Holder.Silent = true
-	wantEnd(". Conch's release: 0.14.0 on web3; <0.14 on web2 and web4; unknown on web5.")
+	wantEnd(". Conch's release: 0.15.0 on web3; 0.16.0 on web2 and web4; unknown on web5.")
 }
 
 // The record of the check does not say whether a machine is active, but the lock does.

@@ -167,11 +167,7 @@ func movesBetween(before, after []report, now time.Time) MayMove {
 		}
 
 		s := r.state(lock)
-		if s == nil {
-			return false
-		}
-		namesNone := s.LetGo && !s.LetGoDead && len(s.Moving) == 0 // A peer of release 0.14 sends no tokens.
-		return namesNone || slices.Contains(s.Moving, h.Token)
+		return s != nil && slices.Contains(s.Moving, h.Token)
 	}
 }
 

@@ -60,13 +60,12 @@ func TestWhichHoldersMayMove(t *testing.T) {
 		after report
 		moves bool
 	}{
-		"released":                {says(lockview.LockState{}), false},
-		"let go":                  {says(lockview.LockState{LetGo: true, Moving: []uint64{7}}), true},
-		"resumed elsewhere":       {says(lockview.LockState{Moving: []uint64{7}}), true},
-		"another one was let go":  {says(lockview.LockState{LetGo: true, Moving: []uint64{8}}), false},
-		"dead":                    {says(lockview.LockState{LetGo: true, LetGoDead: true}), false},
-		"let go, without a token": {says(lockview.LockState{LetGo: true}), true},
-		"its peer has restarted":  {report{peer: "a", from: 2}, true},
+		"released":               {says(lockview.LockState{}), false},
+		"let go":                 {says(lockview.LockState{LetGo: true, Moving: []uint64{7}}), true},
+		"resumed elsewhere":      {says(lockview.LockState{Moving: []uint64{7}}), true},
+		"another one was let go": {says(lockview.LockState{LetGo: true, Moving: []uint64{8}}), false},
+		"dead":                   {says(lockview.LockState{LetGo: true, LetGoDead: true}), false},
+		"its peer has restarted": {report{peer: "a", from: 2}, true},
 	} {
 		mayMove := movesBetween([]report{{peer: "a"}}, []report{c.after}, now)
 		if moves := mayMove("x", &view.Holder{Peer: "a", Token: 7, Deadline: now.Add(time.Second)}); moves != c.moves {

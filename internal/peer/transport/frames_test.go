@@ -28,7 +28,7 @@ func hellos() []*link.Hello {
 			},
 		},
 		From: "a", To: "b", Incarnation: 9, Clock: 11, Known: 13, Process: 1<<64 - 1, KnownProcess: 17, KnewEarlier: true, Floor: 19, Abstains: 23,
-		Former: []algo.PeerName{"x", "y"}, Release: "0.14.0",
+		Former: []algo.PeerName{"x", "y"}, Release: "0.15.0",
 	}}
 }
 
@@ -78,7 +78,7 @@ func FuzzHello(f *testing.F) {
 	})
 }
 
-// The mark travels in the number of wanted voters, where peers of 0.14 look for it.
+// The mark travels in the number of wanted voters, where peers of 0.15 look for it.
 func TestMarkInHello(t *testing.T) {
 	if got := encodeHello(hellos()[1]).GetConfiguration().GetPolicy().GetWantVoters(); got != 256+5 {
 		t.Errorf("want_voters is %d", got)

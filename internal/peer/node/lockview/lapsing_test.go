@@ -2,7 +2,7 @@ package lockview
 
 import "testing"
 
-// A watch drops every missing holder of a peer that reports LetGoDead.
+// A watch of 0.15 drops every missing holder of a peer that reports LetGoDead, and keeps it otherwise.
 func TestDeadSharerDoesNotMakeAMovingOneDead(t *testing.T) {
 	t.Parallel()
 	dead := LooseHold{Token: 7, Dead: true}

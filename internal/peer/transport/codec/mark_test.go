@@ -11,7 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/peer/node"
 )
 
-// The mark travels in the number of wanted voters, where peers of 0.14 look for it.
+// The mark travels in the number of wanted voters, where peers of 0.15 look for it.
 func TestMarkInMessages(t *testing.T) {
 	ballot := algo.Stamp{Time: 1, Peer: "a", Incarnation: 1}
 	for marked, want := range map[bool]string{false: `want_voters:\s*3\b`, true: `want_voters:\s*259\b`} {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/text/release"
 	"github.com/conchlock/conch/view"
 )
 
@@ -15,7 +14,7 @@ type Peer struct {
 	Voter     bool      `json:"voter"`
 	Spare     bool      `json:"spare,omitempty"`
 	Site      string    `json:"site,omitempty"`
-	Release   string    `json:"release,omitempty"` // for people
+	Release   string    `json:"release,omitempty"`
 	Algorithm string    `json:"algorithm"`
 	Links     []Link    `json:"links"`
 	Addr      string    `json:"addr"`
@@ -31,7 +30,7 @@ type Link struct {
 	Voter   bool      `json:"voter"`
 	Spare   bool      `json:"spare,omitempty"`
 	Site    string    `json:"site,omitempty"`
-	Release string    `json:"release,omitempty"` // for people
+	Release string    `json:"release,omitempty"`
 	Dead    bool      `json:"dead,omitempty"`
 	Up      bool      `json:"up"`
 	Reason  string    `json:"reason,omitempty"` // why it is down
@@ -44,7 +43,7 @@ type Link struct {
 func peerOf(s conch.Status) *Peer {
 	p := &Peer{
 		Name: s.Name, Voter: s.Voter, Algorithm: s.Algorithm, Links: []Link{}, Addr: s.Addr, Since: s.Since,
-		Health: s.Health, Summary: s.Summary(), Spare: s.Spare, Site: s.Site, Release: release.Describe(s.Release),
+		Health: s.Health, Summary: s.Summary(), Spare: s.Spare, Site: s.Site, Release: s.Release,
 	}
 	for _, o := range s.Peers {
 		p.Links = append(p.Links, linkOf(o, false))
@@ -57,7 +56,7 @@ func peerOf(s conch.Status) *Peer {
 
 func linkOf(p conch.PeerStatus, unlinked bool) Link {
 	return Link{
-		Name: p.Name, Voter: p.Voter, Spare: p.Spare, Site: p.Site, Dead: p.Dead, Release: release.Describe(p.Release),
+		Name: p.Name, Voter: p.Voter, Spare: p.Spare, Site: p.Site, Dead: p.Dead, Release: p.Release,
 		Up: p.Up, Reason: cmp.Or(p.Suspected, p.Reason), Addr: p.Addr, Since: p.Since, Unlinked: unlinked,
 	}
 }
