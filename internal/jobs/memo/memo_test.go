@@ -164,7 +164,7 @@ func TestLaterVersions(t *testing.T) {
 	}
 }
 
-// Release 0.14 refuses a whole memo if it cannot print one of its keys.
+// New keys are limited to Unicode 15.0, but stored ones are not.
 func TestKeyWithRecentCharacterIsReadButNotAdded(t *testing.T) {
 	const recent = "x\U0001FAE9" // An emoji of Unicode 16.
 	for _, typed := range []string{recent, recent + "\n"} {

@@ -33,7 +33,6 @@ func CheckPause(length time.Duration) error {
 // earlier pause.
 func (m *Memo) Pause(now time.Time, length time.Duration, by, reason string) {
 	m.settle(now)
-	m.acceptRuns()
 	m.endPause(now)
 	m.kept.Pause = &conchv1.Pause{By: shown(by, maxBy), Reason: shown(reason, maxReason), Since: timestamppb.New(now)}
 	if length != 0 {
