@@ -1,9 +1,9 @@
 package trace
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"github.com/conchlock/conch/algo"
 )
@@ -136,40 +136,10 @@ func (k Kind) HasLease() bool { return k == Enter || k == Extend || k == Resume 
 // HasMessage says that an event of this kind is about a message.
 func (k Kind) HasMessage() bool { return k == Send || k == Receive || k == Drop }
 
-const hexDigits = "0123456789abcdef"
-
-// appendString appends s as a JSON string. What is no UTF-8 becomes U+FFFD.
+// appendString appends s as a JSON string.
 func appendString(dst []byte, s string) []byte {
-	dst = append(dst, '"')
-	start := 0
-	for i := 0; i < len(s); {
-		c := s[i]
-		if c >= ' ' && c != '"' && c != '\\' && c < utf8.RuneSelf {
-			i++
-			continue
-		}
-		if c >= utf8.RuneSelf {
-			if r, n := utf8.DecodeRuneInString(s[i:]); r != utf8.RuneError || n > 1 {
-				i += n
-				continue
-			}
-		}
-		dst = append(dst, s[start:i]...)
-		switch {
-		case c == '"' || c == '\\':
-			dst = append(dst, '\\', c)
-		case c == '\n':
-			dst = append(dst, '\\', 'n')
-		case c < ' ':
-			dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
-		default:
-			dst = append(dst, "\ufffd"...)
-		}
-		i++
-		start = i
-	}
-	dst = append(dst, s[start:]...)
-	return append(dst, '"')
+	dst, _ = jsontext.AppendQuote(dst, s) // The error only says that invalid UTF-8 has become U+FFFD.
+	return dst
 }
 
 // Clone returns a copy of e that shares nothing that may change.

@@ -2,14 +2,17 @@ package history
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-	"math"
+	"io"
+	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/text/words"
 	"github.com/conchlock/conch/internal/trace"
 )
 
@@ -27,17 +30,22 @@ var errTorn = errors.New("the line is not finished")
 // It keeps the strings that come again and again.
 type decoder struct {
 	line  []byte
-	at    int
-	words map[string]string
+	input bytes.Buffer
+	json  jsontext.Decoder
+	kept  map[string]string
 	brief bool // skip the algorithm's fields
 }
 
-// wordsMax bounds how many strings a decoder keeps.
-const wordsMax = 1 << 14
+// keptMax bounds how many strings a decoder keeps.
+const keptMax = 1 << 14
 
 // decode reads one line, without its line end, into r.
 func (d *decoder) decode(line []byte, r *Line) error {
-	d.line, d.at = line, 0
+	// An algorithm may repeat a field of its own. Method string checks for UTF-8, because the
+	// check of the library also refuses half of an escaped surrogate pair.
+	d.line, d.input = line, *bytes.NewBuffer(line)
+	d.json.Reset(&d.input, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+
 	r.Event = trace.Event{}
 	r.message = trace.Message{Fields: r.message.Fields[:0]}
 	var seen uint
@@ -45,9 +53,10 @@ func (d *decoder) decode(line []byte, r *Line) error {
 	if err != nil {
 		return err
 	}
-	if d.space(); d.at < len(d.line) {
-		return fmt.Errorf("something follows the object: %q", shorten(d.line[d.at:]))
+	if rest := d.unread(); len(rest) > 0 {
+		return fmt.Errorf("something follows the object: %q", excerpt(rest))
 	}
+
 	for i, name := range [...]string{"ts", "peer", "incarnation", "clock", "event"} {
 		if seen&(1<<i) == 0 {
 			return fmt.Errorf("%s is missing", name)
@@ -97,7 +106,7 @@ func (d *decoder) eventField(key []byte, r *Line, seen *uint) error {
 	case "owner":
 		bit, err = 16, d.word(&r.Owner)
 	default:
-		return fmt.Errorf("field %q is unknown", shorten(key))
+		return fmt.Errorf("field %q is unknown", excerpt(key))
 	}
 	return twice(err, key, seen, bit)
 }
@@ -166,107 +175,88 @@ func (d *decoder) messageExtra(key []byte, m *trace.Message) error {
 	return nil
 }
 
-// object reads an object and calls field after each key, with d before the
-// value. The key is good until the value has been read.
+// object reads an object and calls field after each key, with d before the value.
 func (d *decoder) object(field func(key []byte) error) error {
-	if err := d.expect('{'); err != nil {
+	if err := d.expect("{", "a {"); err != nil {
 		return err
 	}
-	if d.peek() == '}' {
-		d.at++
-		return nil
+	if _, err := d.json.ReadToken(); err != nil {
+		return d.syntaxError(err)
 	}
-	for {
+
+	for d.json.PeekKind() != jsontext.KindEndObject {
 		key, err := d.string()
 		if err != nil {
-			return err
-		}
-		if err := d.expect(':'); err != nil {
 			return err
 		}
 		if err := field(key); err != nil {
 			return err
 		}
-		if d.peek() == '}' {
-			d.at++
-			return nil
-		}
-		if err := d.expect(','); err != nil {
-			return err
-		}
 	}
+
+	if _, err := d.json.ReadToken(); err != nil {
+		return d.syntaxError(err)
+	}
+	return nil
 }
 
-func (d *decoder) space() {
-	for d.at < len(d.line) {
-		switch d.line[d.at] {
-		case ' ', '\t', '\r':
-			d.at++
-		default:
-			return
-		}
+// expect refuses a next value whose [jsontext.Kind] is not among kinds. It leaves bad syntax to the
+// next read, whose error says more.
+func (d *decoder) expect(kinds, wanted string) error {
+	kind := d.json.PeekKind()
+	if kind == jsontext.KindInvalid || strings.IndexByte(kinds, byte(kind)) >= 0 {
+		return nil
 	}
+	return fmt.Errorf("there should be %s here: %q", wanted, excerpt(bytes.TrimLeft(d.unread(), ",: ")))
 }
 
-// peek returns the next byte that is no space, 0 at the end.
-func (d *decoder) peek() byte {
-	d.space()
-	if d.at == len(d.line) {
-		return 0
+// value reads a value of one of the kinds, and returns it as it stands in the line.
+func (d *decoder) value(kinds, wanted string) ([]byte, error) {
+	if err := d.expect(kinds, wanted); err != nil {
+		return nil, err
 	}
-	return d.line[d.at]
+	value, err := d.json.ReadValue()
+	if err != nil {
+		return nil, d.syntaxError(err)
+	}
+
+	// The library's slice is valid only until the next read.
+	end := int(d.json.InputOffset())
+	return d.line[end-len(value) : end], nil
 }
 
-func (d *decoder) expect(c byte) error {
-	d.space()
-	if d.at == len(d.line) {
+// unread returns the rest of the line, without leading space.
+func (d *decoder) unread() []byte {
+	return bytes.TrimLeft(d.line[d.json.InputOffset():], " \t\r")
+}
+
+// syntaxError returns errTorn if the library has reached the end of the line. Otherwise, it adds the
+// text at which the library has stopped.
+func (d *decoder) syntaxError(err error) error {
+	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
 		return errTorn
 	}
-	if d.line[d.at] != c {
-		return fmt.Errorf("there should be a %c here: %q", c, shorten(d.line[d.at:]))
+	if bad, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Errorf("%w: %q", bad.Err, excerpt(d.line[bad.ByteOffset:]))
 	}
-	d.at++
-	return nil
+	return err
 }
 
 // string reads a string. The result is good until the next line.
 func (d *decoder) string() ([]byte, error) {
-	if err := d.expect('"'); err != nil {
+	quoted, err := d.value(`"`, "a string")
+	if err != nil {
 		return nil, err
 	}
-	start, plain, ascii := d.at, true, true
-	for ; d.at < len(d.line); d.at++ {
-		switch c := d.line[d.at]; {
-		case c == '"':
-			s := d.line[start:d.at]
-			d.at++
-			if !ascii && !utf8.Valid(s) {
-				return nil, fmt.Errorf("%q is no UTF-8", shorten(s))
-			}
-			if !plain {
-				return unescape(d.line[start-1 : d.at])
-			}
-			return s, nil
-		case c == '\\':
-			plain = false
-			d.at++ // whatever follows does not end the string
-		case c < ' ':
-			return nil, fmt.Errorf("control character %q in a string", c)
-		case c >= utf8.RuneSelf:
-			ascii = false
-		}
-	}
-	d.at = len(d.line)
-	return nil, errTorn
-}
 
-// unescape reads a quoted string with backslashes in it; they are rare.
-func unescape(quoted []byte) ([]byte, error) {
-	var s string
-	if err := json.Unmarshal(quoted, &s); err != nil {
-		return nil, fmt.Errorf("%s: %w", shorten(quoted), err)
+	text := quoted[1 : len(quoted)-1]
+	if !utf8.Valid(text) {
+		return nil, fmt.Errorf("%q is no UTF-8", excerpt(text))
 	}
-	return []byte(s), nil
+	if bytes.IndexByte(text, '\\') >= 0 {
+		text, _ = jsontext.AppendUnquote(nil, quoted) // It only fails for half of a pair, which becomes U+FFFD.
+	}
+	return text, nil
 }
 
 // word reads a string that is likely to come again.
@@ -280,43 +270,32 @@ func (d *decoder) word(s *string) error {
 }
 
 func (d *decoder) keep(b []byte) string {
-	if s, ok := d.words[string(b)]; ok {
+	if s, ok := d.kept[string(b)]; ok {
 		return s
 	}
 	s := string(b)
-	if d.words == nil {
-		d.words = make(map[string]string)
+	if d.kept == nil {
+		d.kept = make(map[string]string)
 	}
-	if len(d.words) < wordsMax {
-		d.words[s] = s
+	if len(d.kept) < keptMax {
+		d.kept[s] = s
 	}
 	return s
 }
 
 // number reads a whole number below 2^53.
 func (d *decoder) number(n *uint64) error {
-	c := d.peek()
-	start := d.at
-	*n = 0
-	for ; d.at < len(d.line); d.at++ {
-		c := d.line[d.at]
-		if c < '0' || '9' < c {
-			break
-		}
-		if *n > math.MaxUint64/100 {
-			return fmt.Errorf("the number is above 2^53-1")
-		}
-		*n = *n*10 + uint64(c-'0')
+	text, err := d.value("0", "a whole number")
+	if err != nil {
+		return err
 	}
-	switch {
-	case d.at == len(d.line):
-		return errTorn
-	case d.at == start:
-		return fmt.Errorf("there should be a whole number here: %q", shorten(d.line[start:]))
-	case c == '0' && d.at > start+1:
-		return fmt.Errorf("a number begins with 0")
-	case *n > numberMax:
-		return fmt.Errorf("%d is above 2^53-1", *n)
+
+	*n, err = strconv.ParseUint(string(text), 10, 64)
+	if *n > numberMax { // A number that overflows is read as the largest one.
+		return fmt.Errorf("%s is above 2^53-1", excerpt(text))
+	}
+	if err != nil {
+		return fmt.Errorf("there should be a whole number here: %q", excerpt(text))
 	}
 	return nil
 }
@@ -338,19 +317,9 @@ func (d *decoder) share(s *algo.Share) error {
 }
 
 func (d *decoder) bool(b *bool) error {
-	d.space()
-	rest := d.line[d.at:]
-	for _, word := range [...]string{"true", "false"} {
-		if bytes.HasPrefix(rest, []byte(word)) {
-			*b = word == "true"
-			d.at += len(word)
-			return nil
-		}
-		if bytes.HasPrefix([]byte(word), rest) {
-			return errTorn
-		}
-	}
-	return fmt.Errorf("there should be true or false here: %q", shorten(rest))
+	text, err := d.value("tf", "true or false")
+	*b = string(text) == "true"
+	return err
 }
 
 // time reads the wall clock, in UTC.
@@ -360,7 +329,7 @@ func (d *decoder) time(r *Line) error {
 		return err
 	}
 	if len(b) == 0 || b[len(b)-1] != 'Z' || r.At.UnmarshalText(b) != nil {
-		return fmt.Errorf("%q is not a time like 2026-11-23T10:00:00.000000001Z", shorten(b))
+		return fmt.Errorf("%q is not a time like 2026-11-23T10:00:00.000000001Z", excerpt(b))
 	}
 	return nil
 }
@@ -372,7 +341,7 @@ func (d *decoder) kind(r *Line) error {
 	}
 	var known bool
 	if r.Kind, known = trace.KindNamed(b); !known {
-		return fmt.Errorf("%q is unknown", shorten(b))
+		return fmt.Errorf("%q is unknown", excerpt(b))
 	}
 	return nil
 }
@@ -386,7 +355,7 @@ func (d *decoder) id(m *trace.Message) error {
 	rest, number, ok := cutNumber(b)
 	name, incarnation, ok2 := cutNumber(rest)
 	if !ok || !ok2 {
-		return fmt.Errorf("%q is not like a-1-42", shorten(b))
+		return fmt.Errorf("%q is not like a-1-42", excerpt(b))
 	}
 	m.ID = trace.MessageID{From: algo.PeerName(d.keep(name)), Incarnation: algo.Incarnation(incarnation), Number: number}
 	return nil
@@ -408,11 +377,5 @@ func cutNumber(b []byte) (rest []byte, n uint64, ok bool) {
 	return b[:dash], n, canonical && n <= numberMax
 }
 
-// shorten makes what is quoted in an error fit a line.
-func shorten(b []byte) []byte {
-	const most = 60
-	if len(b) > most {
-		return append(append([]byte(nil), b[:most]...), "..."...)
-	}
-	return b
-}
+// excerpt makes what is quoted in an error fit a line.
+func excerpt(b []byte) string { return words.Shorten(string(b), 60) }

@@ -26,7 +26,9 @@ const (
 func TestReaderRefuses(t *testing.T) {
 	edit := func(line string, pairs ...string) string { return strings.NewReplacer(pairs...).Replace(line) }
 	for _, c := range []struct{ text, want string }{
-		{startLine + "garbage\n", `a.ndjson:2: there should be a { here: "garbage"`},
+		{startLine + "garbage\n", `a.ndjson:2: invalid character 'g' at start of value: "garbage"`},
+		{startLine + `["torn`, `a.ndjson:2: there should be a { here: "[\"torn"`},
+		{startLine + edit(sendLine, `"l"`, "7"), `a.ndjson:2: lock: there should be a string here: "7,`},
 		{startLine + sendLine[:50] + "\n" + stopLine, `a.ndjson:2: the line is not finished`},
 		{startLine + sendLine[:50] + "\n", `a.ndjson:2: the line is not finished`},
 		{startLine + stopLine + sendLine[:50], `a.ndjson:3: the line is not finished`},
@@ -37,8 +39,8 @@ func TestReaderRefuses(t *testing.T) {
 		{startLine + edit(sendLine, `"lock":"l"`, `"lock":"l","lock":"m"`), `a.ndjson:2: lock is there twice`},
 		{startLine + edit(sendLine, `"clock":2,"event"`, `"clock":9007199254740992,"event"`), `a.ndjson:2: clock: 9007199254740992 is above 2^53-1`},
 		{startLine + edit(sendLine, `"clock":2,"event"`, `"clock":-2,"event"`), `a.ndjson:2: clock: there should be a whole number here`},
-		{startLine + edit(sendLine, `"clock":2,"event"`, `"clock":02,"event"`), `a.ndjson:2: clock: a number begins with 0`},
-		{startLine + edit(sendLine, `"clock":2,"event"`, `"clock":2.5,"event"`), `a.ndjson:2: there should be a , here: ".5`},
+		{startLine + edit(sendLine, `"clock":2,"event"`, `"clock":02,"event"`), `a.ndjson:2: invalid character '2' after object value`},
+		{startLine + edit(sendLine, `"clock":2,"event"`, `"clock":2.5,"event"`), `a.ndjson:2: clock: there should be a whole number here: "2.5"`},
 		{startLine + edit(sendLine, "12:00:00Z", "12:00:00+01:00"), `is not a time like`},
 		{startLine + edit(sendLine, `"a-1-1"`, `"a-1"`), `"a-1" is not like a-1-42`},
 		{startLine + edit(sendLine, `"a-1-1"`, `"a-1-01"`), `"a-1-01" is not like a-1-42`},
@@ -86,6 +88,8 @@ func TestReaderTakes(t *testing.T) {
 		{startLine + sendLine[:50], 1},
 		{startLine + sendLine[:len(sendLine)-1], 2}, // an editor may have cut the line end off
 		{startLine + sendLine[:50] + "\n" + nextLine, 2},
+		{startLine + strings.Replace(sendLine, "}}", `,"held":"x","held":"y"}}`, 1), 2},
+		{startLine + strings.Replace(sendLine, `"k"`, `"\ud800"`, 1), 2},
 		{strings.ReplaceAll(startLine, ",", " , "), 1},
 		{strings.ReplaceAll(startLine, "\n", "\r\n"), 1},
 		{"\r\n" + startLine + "\n  \n" + stopLine + "\n\n", 2},
@@ -95,6 +99,16 @@ func TestReaderTakes(t *testing.T) {
 		events, err := drain(NewReader("a", strings.NewReader(c.text), false))
 		if err != nil || len(events) != c.want {
 			t.Errorf("%s\n got %d events, %v", c.text, len(events), err)
+		}
+	}
+}
+
+// A kill can end a line at any byte, and must not make the trace a damaged one.
+func TestEveryStartOfALineIsTorn(t *testing.T) {
+	line := strings.Replace(strings.TrimSpace(sendLine), "}}", `,"upkeep":true,"text":"ä\n\ud83d\ude00"},"hidden":false}`, 1)
+	for end := range len(line) {
+		if err := new(decoder).decode([]byte(line[:end]), new(Line)); err != errTorn {
+			t.Errorf("%s: %v", line[:end], err)
 		}
 	}
 }
