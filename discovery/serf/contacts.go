@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/conchlock/conch/algo"
+	"github.com/conchlock/conch/internal/sys/outfile"
 )
 
 // Bounds of who is remembered. Those with a vote are few, and are remembered for
@@ -152,8 +153,5 @@ func (c *contacts) write(path string) error {
 		}
 		fmt.Fprintf(&b, "%s %s %s\n", name, c.by[name].addr, role)
 	}
-	if err := os.WriteFile(path+".new", []byte(b.String()), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return outfile.Replace(path, []byte(b.String()), 0o600)
 }

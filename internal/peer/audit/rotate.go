@@ -7,6 +7,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
+
+	"github.com/conchlock/conch/internal/sys/outfile"
 )
 
 // The log consists of three files of at most maxFile bytes each. A program can cause refusals at
@@ -39,7 +41,7 @@ func (l *Log) makeRoom(n int) error {
 		}
 	}
 	if len(ends) > 0 {
-		if err := replace(l.path+endsSuffix, ends); err != nil {
+		if err := outfile.Replace(l.path+endsSuffix, ends, 0o600); err != nil {
 			return err
 		}
 	}
@@ -71,18 +73,4 @@ func (l *Log) appendEnds(ends []byte, path string) ([]byte, error) {
 			_, ends, _ = bytes.Cut(ends, []byte("\n"))
 		}
 	}
-}
-
-// replace gives a file a new content, whole or not at all.
-func replace(path string, content []byte) error {
-	_ = os.Remove(path + ".new") // It is left from a crash, or is a link that must not be followed.
-	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return os.Rename(f.Name(), path)
 }

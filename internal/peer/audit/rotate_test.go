@@ -119,7 +119,7 @@ func TestRotationFails(t *testing.T) {
 // Under sudo, the directory belongs to another user.
 func TestRotationWritesThroughNoLink(t *testing.T) {
 	l, other := small(t.TempDir()), filepath.Join(t.TempDir(), "other")
-	system.Symlink(t, other, l.path+".2.new")
+	system.Symlink(t, other, l.path+endsSuffix)
 	for token := range uint64(30) {
 		end(t, l, token+1)
 	}

@@ -1,5 +1,5 @@
 // Package outfile writes the files that a user names on the command line, without harming what
-// the name leads to.
+// the name leads to. It also replaces the files that a program keeps for itself.
 package outfile
 
 import (
@@ -53,6 +53,26 @@ func Create(path string, perm fs.FileMode) (*File, error) {
 		}
 		return &File{file: file}, nil
 	}
+	return createBeside(target, perm)
+}
+
+// Replace gives a program's own file a new content, whole or not at all. Unlike [Create], it replaces
+// a symbolic link instead of following it.
+func Replace(path string, content []byte, perm fs.FileMode) error {
+	f, err := createBeside(path, perm)
+	if err != nil {
+		return err
+	}
+	defer f.Discard()
+
+	if _, err := f.Write(content); err != nil {
+		return err
+	}
+	return f.Commit()
+}
+
+// createBeside opens the temporary file that Commit renames to target.
+func createBeside(target string, perm fs.FileMode) (*File, error) {
 	temp, err := acl.CreateTemp(dirOf(target), ".conch-", perm)
 	if err != nil {
 		return nil, err
