@@ -42,6 +42,12 @@ func startOf(pid int) uint64 {
 	return p.started
 }
 
+// parentOf returns the parent of a process, or 0 if it has none or that is unknown.
+func parentOf(pid int) int {
+	p, _ := lookUp(pid)
+	return p.parent
+}
+
 func startsDiffer(a, b uint64) bool { return a != 0 && b != 0 && a != b }
 
 // groupMembers returns the leader of a group and its visible members. Group 0 has none.
