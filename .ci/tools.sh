@@ -149,10 +149,15 @@ need_servers() {
 	printf '%s.*\n' "${packages[@]/=/==}" | xargs "$dir/bin/pip" install -q pytest 'celery[redis]'
 }
 
-# need_node_package demands Node.js 26, and installs the tools of clients/node. Debian's Node.js is too old.
-need_node_package() {
+# need_node demands Node.js 26. It installs nothing, because Debian's Node.js is too old.
+need_node() {
 	node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' 2>/dev/null && has npm ||
-		{ echo "clients/node needs Node.js 26 or later: put node and npm into PATH"; return 1; }
+		{ echo "the tests need Node.js 26 or later: put node and npm into PATH"; return 1; }
+}
+
+# need_node_package installs the tools of clients/node.
+need_node_package() {
+	need_node
 	need pgrep procps
 	(cd "$root/clients/node" && alone npm ci --prefer-offline --ignore-scripts)
 }
@@ -160,7 +165,7 @@ need_node_package() {
 # need_test_tools provides the programs without which tests of the main module skip themselves.
 need_test_tools() {
 	need curl
-	need node nodejs
+	need_node
 	need python3
 	if [ "$(uname)" = Linux ]; then
 		need busybox busybox-static

@@ -23,7 +23,9 @@ mkdir -p base/bin
 mkdir -m 1777 base/tmp
 cp "$(command -v busybox)" base/bin
 for applet in $(busybox --list | grep -vx busybox); do ln -s busybox "base/bin/$applet"; done
-base alpine:3.22 --change=ENV=PATH=/usr/local/bin:/bin
+for image in $(grep -ho 'alpine:[0-9.]*' {"$root","$2"}/packaging/docker/Dockerfile | sort -u); do
+	base "$image" --change=ENV=PATH=/usr/local/bin:/bin
+done
 for image in $(grep -ho 'golang:[0-9.]*' {"$root","$2"}/packaging/docker/Dockerfile | sort -u); do
 	base "$image" --change=ENV={PATH=/goroot/bin:/bin,HOME=/tmp,GOMODCACHE=/mod,GOCACHE=/cache,GOPROXY=off,GOFLAGS=-buildvcs=false}
 done

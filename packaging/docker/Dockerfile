@@ -10,7 +10,7 @@ RUN mkdir -p /out/state /out/run && \
     go run ./packaging/licenses linux "$(go env GOARCH)" >/out/LICENSES.txt
 
 # For jobs that need a shell: conch lock NAME -- CMD.
-FROM alpine:3.22 AS job
+FROM alpine:3.25 AS job
 COPY --from=build /out/conch /usr/local/bin/conch
 COPY --from=build /out/LICENSES.txt /usr/share/doc/conch/
 USER 65532:65532
