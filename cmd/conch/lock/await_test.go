@@ -53,7 +53,7 @@ func TestStartThatLosesItsPeer(t *testing.T) {
 					t.Fatalf("got %v", err)
 				}
 
-				text := new(lockOptions).notAcquired(t.Context(), "x", err).Error()
+				text := new(contender).notAcquired(t.Context(), err).Error()
 				if !strings.Contains(text, conch.ErrNoRecord.Error()) {
 					t.Errorf("the message is %q", text)
 				}

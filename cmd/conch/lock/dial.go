@@ -7,40 +7,80 @@ import (
 	"os"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/cmd/conch/show"
+	"github.com/conchlock/conch/cmd/conch/settings"
 	"github.com/conchlock/conch/internal/cmdjob"
-	"github.com/conchlock/conch/internal/jobs/reservation"
 	"github.com/conchlock/conch/internal/rpc/fault"
 	"github.com/conchlock/conch/internal/rpc/local"
 )
 
-// dial begins a session. It waits for a peer until its patience or ctx ends.
-func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Duration) (*client.Client, error) {
-	unused, err := o.local.Dial() // It checks the flags.
+// patience says how a command waits for a peer that is absent. The zero value does not wait.
+type patience struct {
+	length         time.Duration // counted from the command's start
+	announced      bool          // The user would not expect the wait, and is told.
+	waitsForAccess bool          // It also waits while the user may not open the socket.
+
+	// orphaned ends when the program that wants the lock may be gone. It may be nil.
+	orphaned context.Context
+}
+
+// current returns the length, which shrinks to orphanTime when p.orphaned ends.
+func (p patience) current() time.Duration {
+	if p.orphaned != nil && p.orphaned.Err() != nil {
+		return min(p.length, orphanTime)
+	}
+	return p.length
+}
+
+// limit returns a context that ends with errPatienceOver when the command no longer waits for a peer.
+func (p patience) limit(ctx context.Context, began time.Time) (context.Context, context.CancelCauseFunc) {
+	ctx, stop := context.WithCancelCause(ctx)
+	left := func() time.Duration { return time.Until(began.Add(p.current())) }
+	timer := time.AfterFunc(left(), func() { stop(errPatienceOver) })
+	context.AfterFunc(ctx, func() { timer.Stop() })
+
+	if p.orphaned != nil {
+		forget := context.AfterFunc(p.orphaned, func() { timer.Reset(left()) })
+		context.AfterFunc(ctx, func() { forget() })
+	}
+	return ctx, stop
+}
+
+// dialer begins a command's session with a peer.
+type dialer struct {
+	teller
+	settings *settings.Client
+	label    string
+	ttl      time.Duration // 0 for the default
+	eager    bool          // as in client.Config
+	patience patience
+}
+
+// dial begins a session for a command that has started at began. It waits for a peer until its patience or
+// ctx ends.
+func (d *dialer) dial(ctx context.Context, began time.Time) (*client.Client, error) {
+	unused, err := d.settings.Dial() // It checks the flags.
 	if err != nil {
 		return nil, err
 	}
-	cfg, err := o.local.Config(o.local.Addr)
+	cfg, err := d.settings.Config(d.settings.Addr)
 	if err != nil {
 		return nil, err
 	}
-	cfg.TTL, cfg.MinTTL, cfg.Label = ttl, lockTTL, o.label
-	cfg.Eager = o.peer.TTL == 0 || o.peer.Name != "" // It would override a short --ttl.
+	cfg.TTL, cfg.MinTTL, cfg.Label, cfg.Eager = d.ttl, lockTTL, d.label, d.eager
 
 	c, failure := dialOnce(ctx, cfg)
 	if failure == nil {
 		return c, nil
 	}
 
+	absent := errors.Is(failure, client.ErrNoPeer) || errors.Is(failure, exit.ErrStopped)
 	if ctx.Err() != nil {
 		failure = exit.AtPeer(unused, context.Cause(ctx))
-	} else if o.waitsForPeer(failure) {
-		o.announceWait(unused.Addr(), failure)
-		c, failure = o.awaitPeer(ctx, cfg, failure)
+	} else if absent && time.Since(began) < d.patience.current() {
+		d.announceWait(unused.Addr(), failure)
+		c, failure = d.awaitPeer(ctx, began, cfg, failure)
 	}
 
 	switch {
@@ -48,8 +88,8 @@ func (o *lockOptions) dial(ctx context.Context, cmd *cobra.Command, ttl time.Dur
 		return c, nil
 	case errors.As(failure, new(exit.Error)): // The default address has become unusable.
 		return nil, failure
-	case cmd.Context().Err() != nil:
-		return nil, exit.Interrupted(cmd.Context(), errors.New("interrupted"))
+	case d.cmd.Context().Err() != nil:
+		return nil, exit.Interrupted(d.cmd.Context(), errors.New("interrupted"))
 	}
 	return nil, exit.NoAnswer(unused, failure)
 }
@@ -60,32 +100,11 @@ func dialOnce(ctx context.Context, cfg client.Config) (*client.Client, error) {
 	return c, errors.Unwrap(err)
 }
 
-// patience returns how long after its start the command still waits for a peer.
-func (o *lockOptions) patience() time.Duration {
-	switch {
-	case o.service:
-		return peerStartTime
-	case o.wait > 0 || o.try || !o.once.isJob():
-		return o.wait
-	case o.input != nil && o.input.closed.Err() != nil: // The program may be gone.
-		return min(orphanTime, o.reserve.lease)
-	}
-	return reservation.Patience(o.reserve.lease)
-}
-
-// waitsForPeer reports whether the command waits after its first failure to connect.
-func (o *lockOptions) waitsForPeer(failure error) bool {
-	absent := errors.Is(failure, client.ErrNoPeer) || errors.Is(failure, exit.ErrStopped)
-	hasOwnPeer := o.peer.Name != ""
-	return absent && !hasOwnPeer && time.Since(o.began) < o.patience()
-}
-
 // announceWait says that the command waits for a peer, where a user would not expect that.
-func (o *lockOptions) announceWait(addr string, failure error) {
-	unexpected := o.service || (o.wait == 0 && show.IsTerminal(o.terminal()))
+func (d *dialer) announceWait(addr string, failure error) {
 	peerIsFull := errors.Is(failure, fault.ErrNoConnection)
-	if unexpected && !peerIsFull {
-		o.say(fmt.Sprintf("no peer answers at %s yet; waiting up to %s for one", addr, o.patience()))
+	if d.patience.announced && !peerIsFull {
+		d.say(fmt.Sprintf("no peer answers at %s yet; waiting up to %s for one", addr, d.patience.current()))
 	}
 }
 
@@ -98,18 +117,18 @@ var (
 
 // awaitPeer lets a client wait for a peer, after a first failure to connect. If no peer comes, it returns
 // the latest failure.
-func (o *lockOptions) awaitPeer(ctx context.Context, cfg client.Config, failure error) (*client.Client, error) {
-	waiting, stop := o.withPatience(ctx)
+func (d *dialer) awaitPeer(ctx context.Context, began time.Time, cfg client.Config, failure error) (*client.Client, error) {
+	waiting, stop := d.patience.limit(ctx, began)
 	defer stop(nil)
 
 	c, err := client.Dial(waiting, cmdjob.Patient(cfg, func(latest error, lockedOut bool) {
 		failure = latest
 		switch {
-		case lockedOut && o.wait == 0 && !o.service: // The patience of a lease is only meant for a restart.
+		case lockedOut && !d.patience.waitsForAccess:
 			stop(errLockedOut)
 		case lockedOut:
-			o.say(fmt.Sprintf("%v. Waiting up to %s for access", latest, o.patience()))
-		case errors.Is(latest, client.ErrNoPeer) && o.addrChanged(cfg.Addr):
+			d.say(fmt.Sprintf("%v. Waiting up to %s for access", latest, d.patience.current()))
+		case errors.Is(latest, client.ErrNoPeer) && d.addrChanged(cfg.Addr):
 			stop(errAddrChanged)
 		}
 	}))
@@ -122,12 +141,12 @@ func (o *lockOptions) awaitPeer(ctx context.Context, cfg client.Config, failure 
 		return nil, errors.Unwrap(err)
 	case errors.Is(why, errAddrChanged):
 		// A client keeps its address, so the new one needs another client.
-		now, err := o.local.Config(o.local.Addr)
+		now, err := d.settings.Config(d.settings.Addr)
 		if err != nil {
 			return nil, err
 		}
 		cfg.Addr = now.Addr
-		return o.awaitPeer(ctx, cfg, failure)
+		return d.awaitPeer(ctx, began, cfg, failure)
 	case isSilence(failure):
 		// A silent peer gets the same advice, however long the command has waited.
 		return nil, exit.ErrStopped
@@ -147,24 +166,9 @@ func isSilence(failure error) bool {
 	return errors.Is(failure, exit.ErrStopped) || errors.Is(failure, local.ErrTimedOut) || errors.Is(failure, os.ErrDeadlineExceeded)
 }
 
-// withPatience returns a context that ends with errPatienceOver when the command no longer waits for a peer.
-func (o *lockOptions) withPatience(ctx context.Context) (context.Context, context.CancelCauseFunc) {
-	ctx, stop := context.WithCancelCause(ctx)
-	left := func() time.Duration { return time.Until(o.began.Add(o.patience())) }
-	timer := time.AfterFunc(left(), func() { stop(errPatienceOver) })
-	context.AfterFunc(ctx, func() { timer.Stop() })
-
-	// The patience of conch hold shrinks when its input closes.
-	if o.input != nil {
-		forget := context.AfterFunc(o.input.closed, func() { timer.Reset(left()) })
-		context.AfterFunc(ctx, func() { forget() })
-	}
-	return ctx, stop
-}
-
 // addrChanged reports whether the flags no longer lead to addr. The first conch init on a machine changes
 // the default address.
-func (o *lockOptions) addrChanged(addr string) bool {
-	now, err := o.local.Config(o.local.Addr)
+func (d *dialer) addrChanged(addr string) bool {
+	now, err := d.settings.Config(d.settings.Addr)
 	return err != nil || now.Addr != addr
 }

@@ -14,22 +14,21 @@ import (
 	"github.com/conchlock/conch/internal/sys/command"
 )
 
-// teller is how conch lock, conch hold and conch lead speak on stderr: in text or, with --json, in events.
+// teller is how a command speaks on stderr: in text or, with --json, in events.
 type teller struct {
-	cmd      *cobra.Command
-	toRunner func(show.Event) // prints an event for the log of conch cron; nil without a runner
+	cmd  *cobra.Command
+	tell func(show.Event) // prints an event
 }
 
-// tell prints an event or, without --json, its message.
-func (t teller) tell(e show.Event) {
-	switch {
-	case t.toRunner != nil:
-		t.toRunner(show.Event{Kind: "warning", Message: e.Message})
-	case exit.JSON(t.cmd):
-		e.Print(t.cmd.ErrOrStderr())
-	default:
-		fmt.Fprintf(t.cmd.ErrOrStderr(), "conch %s: %s\n", t.cmd.Name(), e.Message)
-	}
+// newTeller returns a teller that prints each event or, without --json, its message.
+func newTeller(cmd *cobra.Command) teller {
+	return teller{cmd: cmd, tell: func(e show.Event) {
+		if exit.JSON(cmd) {
+			e.Print(cmd.ErrOrStderr())
+			return
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "conch %s: %s\n", cmd.Name(), e.Message)
+	}}
 }
 
 // say prints a warning.

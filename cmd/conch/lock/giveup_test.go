@@ -9,8 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/testkit/holdkind"
 )
@@ -18,20 +16,14 @@ import (
 // waitAsHold does what conch hold x --once k does until it would print its first line.
 func waitAsHold(t *testing.T, from conch.Locks, kind holdkind.Kind, in *programInput) error {
 	t.Helper()
-	o := lockOptions{input: in}
-	cmd := new(cobra.Command)
-	o.addHolder(cmd)
-	o.addRequest(cmd)
-	cmd.SetErr(io.Discard)
-	cmd.SetContext(t.Context())
-	name, err := o.check(cmd, "x", cmd.ParseFlags(append(kind.Flags(), "--once", "k")))
+	p, err := parse(t.Context(), io.Discard, "x", append(kind.Flags(), "--once", "k"))
 	if err != nil {
 		return err
 	}
 
-	kind.Mutex(t, from, name)
-	o.began = time.Now()
-	_, err = o.acquireForProgram(t.Context(), from, name)
+	kind.Mutex(t, from, "x")
+	w := holdWork{contender: p.contend(from), input: in}
+	_, err = w.acquire(t.Context())
 	return err
 }
 

@@ -14,8 +14,8 @@ import (
 // after a handover, and with systemctl --wait not even an early exit would show that.
 //
 // A command that also runs something else only gets a warning, because its unit may be a local helper.
-func (o *lockOptions) checkUnits(words []string) error {
-	if o.shell {
+func checkUnits(t teller, words []string, shell bool) error {
+	if shell {
 		words = []string{"sh", "-c", strings.Join(words, " ")}
 	}
 	commands := simpleCommands(words)
@@ -27,7 +27,7 @@ func (o *lockOptions) checkUnits(words []string) error {
 		return exit.Usage("Conch cannot stop a systemd unit, so the unit would soon run on every machine. " +
 			"Put conch lead into the unit's ExecStart instead, before the service's own command; see docs/leaders.md")
 	}
-	o.say("Conch cannot stop a systemd unit. If the unit must run on only one machine, put conch lead into its ExecStart instead")
+	t.say("Conch cannot stop a systemd unit. If the unit must run on only one machine, put conch lead into its ExecStart instead")
 	return nil
 }
 

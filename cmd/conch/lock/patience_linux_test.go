@@ -2,6 +2,7 @@ package lock
 
 import (
 	"errors"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -10,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/conchtest"
@@ -37,21 +36,18 @@ func TestWaitForAnAbsentPeer(t *testing.T) {
 		"--once closed --lease 5m":      orphanTime,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var o lockOptions
 			var stderr strings.Builder
-			cmd := &cobra.Command{}
-			cmd.SetContext(t.Context())
-			cmd.SetErr(&stderr)
-			o.addHolder(cmd)
-			o.addRequest(cmd)
-			if _, err := o.check(cmd, "x", cmd.ParseFlags(append(strings.Fields(flags), "--addr", addr))); err != nil {
+			p, err := parse(t.Context(), &stderr, "x", append(strings.Fields(flags), "--addr", addr))
+			if err != nil {
 				t.Fatal(err)
 			}
-			if o.once.once == "closed" {
-				o.input = watchInput(strings.NewReader(""))
+			c := newContender(p.teller, p.request, &p.flags.source, p.request.patience(p.teller))
+			if p.flags.once.once == "closed" {
+				c = newHoldWork(p.teller, p.request, &p.flags.source, watchInput(strings.NewReader(""))).contender
 			}
-			_, err := o.open(cmd, "x")
-			if took := time.Since(o.began); !errors.Is(err, client.ErrNoPeer) || took.Truncate(time.Second) != want || stderr.Len() > 0 {
+
+			err = c.open(t.Context())
+			if took := time.Since(c.limit.began); !errors.Is(err, client.ErrNoPeer) || took.Truncate(time.Second) != want || stderr.Len() > 0 {
 				t.Errorf("%s: %v after %s, want %s; stderr %q", flags, err, took, want, &stderr)
 			}
 		})
@@ -92,18 +88,21 @@ func (f afterWrite) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
+// dialAsLead waits for the peer at the default address as conch lead does.
+func dialAsLead(t *testing.T, stderr io.Writer) (*client.Client, error) {
+	p, err := parse(t.Context(), stderr, "x", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p.flags.source.runningPeer(p.teller, "", leadPatience()).dial(t.Context(), time.Now())
+}
+
 func TestWaitFollowsTheDefaultAddress(t *testing.T) {
 	_, addr := conchtest.Alone(t)
 	t.Setenv(local.AddrEnv, "unix:"+filepath.Join(t.TempDir(), "s"))
 
 	// The default changes as soon as the command has said that it waits.
-	o, cmd := lockOptions{service: true}, new(cobra.Command)
-	cmd.SetContext(t.Context())
-	cmd.SetErr(afterWrite(func() { t.Setenv(local.AddrEnv, addr) }))
-	o.addHolder(cmd)
-
-	o.began = time.Now()
-	c, err := o.dial(t.Context(), cmd, 0)
+	c, err := dialAsLead(t, afterWrite(func() { t.Setenv(local.AddrEnv, addr) }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,13 +114,7 @@ func TestWaitFollowsTheDefaultAddress(t *testing.T) {
 
 func TestWaitReportsAnUnusableDefaultAddress(t *testing.T) {
 	t.Setenv(local.AddrEnv, "unix:"+filepath.Join(t.TempDir(), "s"))
-	o, cmd := lockOptions{service: true}, new(cobra.Command)
-	cmd.SetContext(t.Context())
-	cmd.SetErr(afterWrite(func() { t.Setenv(local.AddrEnv, "nonsense") }))
-	o.addHolder(cmd)
-
-	o.began = time.Now()
-	_, err := o.dial(t.Context(), cmd, 0)
+	_, err := dialAsLead(t, afterWrite(func() { t.Setenv(local.AddrEnv, "nonsense") }))
 	if err == nil || !strings.Contains(err.Error(), "nonsense") {
 		t.Errorf("the error does not name the new address: %v", err)
 	}

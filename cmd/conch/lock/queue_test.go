@@ -11,8 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/conchtest"
@@ -51,18 +49,16 @@ func countingClient(t *testing.T, c *conchtest.Cluster, reads, bytes *atomic.Int
 
 // waitAsCommand waits for x as conch lock or conch acquire does outside a terminal.
 func waitAsCommand(ctx context.Context, from conch.Locks, command string, flags []string) error {
-	o, cmd := detachedOptions{length: time.Minute}, new(cobra.Command)
-	o.addJob(cmd)
-	o.addRequest(cmd)
-	cmd.SetErr(io.Discard)
-	cmd.SetContext(ctx)
-	if _, err := o.check(cmd, "x", cmd.ParseFlags(flags)); err != nil {
+	p, err := parse(ctx, io.Discard, "x", flags)
+	if err != nil {
 		return err
 	}
-	if o.began = time.Now(); command == "acquire" {
-		return o.awaitReservation(ctx, from.Mutex("x"), "somebody")
+
+	c := p.contend(from)
+	if command == "acquire" {
+		return detached{c, time.Minute}.awaitReservation(ctx, from.Mutex("x"), "somebody")
 	}
-	_, err := o.acquire(ctx, from, "x")
+	_, err = c.acquire(ctx)
 	return err
 }
 

@@ -9,8 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/internal/sys/command"
@@ -136,31 +134,24 @@ func TestHourlyStartsRunOnceADay(t *testing.T) {
 func startSilently(t *testing.T, from conch.Locks, flags []string, zone *time.Location) (ran bool) {
 	t.Helper()
 	defer from.Close()
-	var o lockOptions
 	var said strings.Builder
-	cmd := new(cobra.Command)
-	o.addJob(cmd)
-	o.addRequest(cmd)
-	o.retry.add(cmd)
-	cmd.SetOut(&said)
-	cmd.SetErr(&said)
-	cmd.SetContext(t.Context())
-	name, err := o.check(cmd, "report", cmd.ParseFlags(flags))
+	p, err := parse(t.Context(), &said, "report", flags)
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.began = time.Now()
-	o.once.run = append(o.once.run, conch.WithStart(o.began.In(zone)))
-	hold, err := o.acquire(t.Context(), from, name)
+	began := time.Now().In(zone)
+	p.request.job.options = append(p.request.job.options, conch.WithStart(began))
+
+	c := p.contend(from)
+	hold, err := c.acquire(t.Context())
 	if ran = err == nil; ran {
 		<-time.After(15 * time.Second)
-		o.once.record(t.Context(), hold, command.Result{}, o.say)
-		err = o.end(hold, command.Result{}, hold.Unlock())
+		err = c.end(hold, command.Result{}, new(subprocess).finish(t.Context(), c, hold, command.Result{}))
 	} else {
-		err = o.without(t.Context(), from, name, err)
+		err = c.without(t.Context(), err)
 	}
 	if err != nil && err != exit.With(exit.OK, nil) || said.Len() > 0 {
-		t.Errorf("the start at %s ends with %v, and prints %q", o.began.In(zone), err, &said)
+		t.Errorf("the start at %s ends with %v, and prints %q", began, err, &said)
 	}
 	return ran
 }

@@ -9,8 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/conchtest"
@@ -27,22 +25,20 @@ func playStart(ctx context.Context, t *testing.T, from conch.Locks, kind holdkin
 
 // playArgs is playStart for arguments that may contain spaces.
 func playArgs(ctx context.Context, t *testing.T, from conch.Locks, kind holdkind.Kind, args []string, work func() command.Result) (code int, text string) {
-	var o lockOptions
 	var said strings.Builder
-	cmd := new(cobra.Command)
-	o.addJob(cmd)
-	o.addRequest(cmd)
-	o.retry.add(cmd)
-	cmd.SetErr(&said)
-	cmd.SetContext(ctx)
-	name, err := o.check(cmd, args[0], cmd.ParseFlags(append(args[1:], kind.Flags()...)))
+	var retry *retries
+	p, err := parse(ctx, &said, args[0], append(args[1:], kind.Flags()...))
 	if err == nil {
-		kind.Mutex(t, from, name)
-		o.began = time.Now()
-		err = o.compete(ctx, from, name, func(ctx context.Context, hold *held) (command.Result, error) {
+		retry, err = p.flags.checkRetry(p.teller.cmd, &p.request)
+	}
+	if err == nil {
+		kind.Mutex(t, from, p.request.lock)
+		c := p.contend(from)
+		execute := func(ctx context.Context, hold *held) (command.Result, error) {
 			result := work()
-			return result, (&lockJob{options: &o}).finish(ctx, hold, result)
-		})
+			return result, new(subprocess).finish(ctx, c, hold, result)
+		}
+		err = compete(ctx, &lockWork{contender: c, retry: retry, execute: execute})
 	}
 	end, ok := errors.AsType[exit.Error](err)
 	if err != nil && !ok {

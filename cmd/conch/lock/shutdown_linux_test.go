@@ -64,8 +64,8 @@ func TestShutdownDoesNotWaitForAbsentPeer(t *testing.T) {
 func TestRunningMachineWaitsForAbsentPeer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		o := lockOptions{reserve: reserveFlags{lease: 5 * time.Minute}, teller: teller{cmd: Lock()}}
-		err := o.unlessShutdown("x", func() error {
+		c := contender{request: request{reserve: reserveFlags{lease: 5 * time.Minute}}, teller: newTeller(Lock())}
+		err := c.unlessShutdown(func() error {
 			<-time.After(4 * time.Minute)
 			return io.EOF
 		})

@@ -9,8 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/conchtest"
 	"github.com/conchlock/conch/internal/server/session"
@@ -68,14 +66,13 @@ func TestLeadAwaitsRoom(t *testing.T) {
 		time.AfterFunc(30*time.Second, func() { _ = last.Unlock() })
 
 		var said strings.Builder
-		o, cmd := lockOptions{service: true}, new(cobra.Command)
-		o.addJob(cmd)
-		o.addRequest(cmd)
-		cmd.SetErr(&said)
-		if _, err := o.check(cmd, "x", nil); err != nil {
+		p, err := parse(t.Context(), &said, "x", nil)
+		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := o.awaitLead(t.Context(), c, "x"); err != nil || strings.Count(said.String(), "will keep trying") != 1 {
+		p.request.options = append(p.request.options, conch.AsLeader())
+		w := leadWork{contender: p.contend(c)}
+		if _, err := w.acquire(t.Context()); err != nil || strings.Count(said.String(), "will keep trying") != 1 {
 			t.Errorf("%v, after saying %q", err, said.String())
 		}
 	})
