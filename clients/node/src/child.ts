@@ -9,6 +9,8 @@ const IGNORED_SIGNALS = new Set(["SIGHUP", "SIGINT", "SIGTERM", "SIGUSR1", "SIGU
 const MAX_STARTS = 5;
 /** A release without `conch pipe` says this, and has no exit code of its own for it. */
 const UNKNOWN_COMMAND = "unknown command";
+/** The command begins its messages with this. The name of a warning or an error says the same. */
+const PREFIX = /^conch: (warning: )?/;
 
 export interface ChildEvents {
   onLine(line: string): void;
@@ -80,10 +82,11 @@ export class Child {
   }
 
   #onComplaint(line: string): void {
+    const text = line.replace(PREFIX, "");
     if (this.#starting) {
-      this.#starting.complaints.push(line);
+      this.#starting.complaints.push(text);
     } else {
-      this.#events.onWarning(line);
+      this.#events.onWarning(text);
     }
   }
 

@@ -102,7 +102,7 @@ test("a command that always dies of a signal is not started for ever", async () 
 test("a failed start says why", async () => {
   for (const [complaint, name, message] of [
     ['conch: unknown command "pipe"\n', "Unsupported", /too old/],
-    ["conch: the credential is damaged\n", "ConchError", /credential is damaged/],
+    ["conch: the credential is damaged\n", "ConchError", /^the credential is damaged/],
   ]) {
     const outcome = await begin(newClient().ready());
     child().stderr.emit("data", complaint);
@@ -130,6 +130,16 @@ test("warnings arrive, even those from before the first answer", async () => {
   child().stderr.emit("data", "te\n");
   await settle();
   assert.deepEqual(warnings, ["early", "late"]);
+});
+
+test("warnings lack the prefix of the command", async () => {
+  const warnings = [];
+  await begin(newClient({ onWarning: (text) => warnings.push(text) }).ready());
+  child().stderr.emit("data", "conch: warning: early\n");
+  await child().answer("ready");
+  child().stderr.emit("data", "conch: warning: late\nconch: see conch: warning: x\n");
+  await settle();
+  assert.deepEqual(warnings, ["early", "late", "see conch: warning: x"]);
 });
 
 test("the credential is in no argument of the child", async () => {
