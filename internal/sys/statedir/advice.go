@@ -22,14 +22,14 @@ func (d Dir) Advice() string {
 	join := "get an invitation with conch invite at a member, and run " + d.Command("join")
 	switch d.State {
 	case Founding:
-		return "conch init has not finished on this machine: if it was interrupted, run " + d.Command("init") + " again"
+		return "conch init has not finished on this machine: wait for it or, if it was interrupted, run " + d.Command("init") + " again"
 	case Joining:
-		return "this machine has not finished joining its cluster: run " + d.Command("join") + " again or, to give up, " + d.Command("leave")
+		return "this machine has not finished joining its cluster: if conch join is still running, wait for it; otherwise run " + d.Command("join") + " again or, to give up, " + d.Command("leave")
 	case Member:
 		if d.Path != ServiceDir && d.Path != "" && !d.isDefault() { // The directory does not say who runs its peer.
-			return "this machine's peer is not running: if a program embeds it, start that program; otherwise start it with " + d.Command("peer")
+			return "this machine's peer is not running: if it is still starting, wait a few seconds; if a program embeds it, start that program; otherwise start it with " + d.Command("peer")
 		}
-		return "this machine's peer is not running: start it with " + d.Command("peer")
+		return "this machine's peer is not running: if it is still starting, wait a few seconds; otherwise start it with " + d.Command("peer")
 	case Removed:
 		if d.LockedOut {
 			return fmt.Sprintf("%[1]s was removed from its cluster, or another machine, such as a copy of this one, has taken its place. So its peer does not run. "+

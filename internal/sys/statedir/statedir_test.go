@@ -39,6 +39,7 @@ func TestStates(t *testing.T) {
 		{map[string]string{UnfinishedFile: `{"command":"join"}`, KeysFile: joining}, Joining, "conch join --dir"},
 		{map[string]string{KeysFile: joined, StateFile: ""}, Member, "conch peer --dir"},
 		{map[string]string{KeysFile: joined, StateFile: ""}, Member, "if a program embeds it"},
+		{map[string]string{KeysFile: joined, StateFile: ""}, Member, "if it is still starting, wait"},
 		{map[string]string{waitingFile: `{"reason":"b is missing"}`}, New, "waiting to start: b is missing"},
 		{map[string]string{KeysFile: keys("removed", "", ""), StateFile: ""}, Removed, "conch join"},
 		{map[string]string{KeysFile: joined}, Stateless, "conch join"},
