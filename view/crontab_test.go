@@ -17,7 +17,7 @@ func TestAdviceForALine(t *testing.T) {
 		rerun   = "To run it again" + command
 		line    = "It is line 4 of its crontab. "
 		runners = "To see the machines that run conch cron: conch why shop/crontab"
-		stopped = "An active runner makes this check each minute. " + runners + ". If you have removed the crontab: conch jobs forget shop/crontab-check"
+		stopped = "While the crontab has an active machine, this check runs each minute. " + runners + ". If you have removed the crontab: conch jobs forget shop/crontab-check"
 	)
 	now := time.Date(2027, 1, 8, 3, 0, 0, 0, time.UTC)
 	overdue := func(j *view.Job) { j.Failing, j.Overdue = false, true }

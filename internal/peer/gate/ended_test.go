@@ -102,16 +102,15 @@ func TestForcedRunIsRecordedAsSuch(t *testing.T) {
 
 func TestExpiredRunRecordsWhatIsCertain(t *testing.T) {
 	t.Parallel()
-	const reachable = "the peer where the run began was reachable"
 	for name, tc := range map[string]struct {
 		peer, want string
 		crash      bool
 		full       []string
 	}{
-		"a voter dies":       {peer: "c", crash: true, want: "peer c, where the run began, was unreachable"},
-		"a spare dies":       {peer: "d", crash: true, want: "peer d, where the run began, was unreachable"},
-		"the client dies":    {peer: "c", want: reachable},
-		"the disks are full": {peer: "d", full: []string{"a", "b", "c"}, want: reachable},
+		"a voter dies":       {peer: "c", crash: true, want: ", and peer c was unreachable when the lease expired"},
+		"a spare dies":       {peer: "d", crash: true, want: ", and peer d was unreachable when the lease expired"},
+		"the client dies":    {peer: "c"},
+		"the disks are full": {peer: "d", full: []string{"a", "b", "c"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(c cluster) {
@@ -119,7 +118,7 @@ func TestExpiredRunRecordsWhatIsCertain(t *testing.T) {
 				holder := c.Client(tc.peer)
 				c.lock(holder.Mutex("x"), conch.WithLease(length), conch.Once("k"), conch.WithWarnings(func(string) {}))
 				pass(reservation.RenewAfter(length))
-				want := "last renewed " + reservation.RenewAfter(length).String() + " into the run; when the lease expired, " + tc.want
+				want := "last renewed " + reservation.RenewAfter(length).String() + " into the run" + tc.want
 				pass(time.Second)
 				if c.CutClient(holder); tc.crash {
 					c.Crash(tc.peer)
