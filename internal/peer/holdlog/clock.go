@@ -89,9 +89,9 @@ func (r *reader) checkTimes(e *Entry) {
 		return
 	}
 
-	reason := fmt.Sprintf("its clock was set forward by %s, so they may be listed that much earlier", doubt.Round(time.Second))
+	reason := fmt.Sprintf("its clock was set forward by %s, so its holds may be listed that much earlier", doubt.Round(time.Second))
 	if doubt < 0 {
-		reason = fmt.Sprintf("its clock was set back by %s, so they may be listed that much later", -doubt.Round(time.Second))
+		reason = fmt.Sprintf("its clock was set back by %s, so its holds may be listed that much later", -doubt.Round(time.Second))
 	}
 	r.gap(r.self, from, cmp.Or(to, e.Since), reason)
 }
@@ -120,7 +120,7 @@ func (r *reader) findContradictions() {
 			continue
 		}
 		if inGap {
-			r.gap(r.self, from, latest(from, run.start()), "its clock went back between two runs, so they may be listed under other times")
+			r.gap(r.self, from, latest(from, run.start()), "its clock went back between two runs, so its holds may be listed under other times")
 		}
 		from, inGap = run.end(), false
 	}

@@ -104,7 +104,7 @@ func TestClockThatIsSetDuringARun(t *testing.T) {
 			time.Sleep(time.Hour)
 			m.restart()
 
-			if got := m.history(view.HoldsQuery{Since: at, Until: at}); !strings.Contains(got, "by 72h0m0s, so they may be listed") {
+			if got := m.history(view.HoldsQuery{Since: at, Until: at}); !strings.Contains(got, "by 72h0m0s, so its holds may be listed") {
 				t.Errorf("with a clock that was off by %s, got\n%s", wrong, got)
 			}
 			// No other question is in doubt.

@@ -79,7 +79,7 @@ func (s *Session) supersede(r *request) bool {
 // These are the reasons to let a hold go, for the trace.
 const (
 	reasonStop    = locker.PeerStopping
-	reasonSilence = "its program is silent"
+	reasonSilence = "its peer stopped hearing from its program"
 )
 
 // letGo stops renewing a hold with a ticket. It stays in the session, so that KeepAlive can
