@@ -117,7 +117,7 @@ func (h *hold) resume(ctx context.Context, l *leg) {
 		h.refusal = err
 		h.abandon(l.s.link().explain(err))
 	default: // Another peer may have room, or other rules.
-		h.why = fault.Lost("it cannot move to another peer: %w", l.s.link().explain(err))
+		h.why = fault.Lost("no peer could take it over: %w", l.s.link().explain(err))
 		e := failover.Event{Kind: failover.Refused, Hold: h.number, Move: l.move}
 		if passing {
 			e.Kind = failover.LetGo

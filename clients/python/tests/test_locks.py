@@ -114,8 +114,9 @@ def test_a_forced_end_is_a_loss(kind, cluster, one, other, name):
         hold.note()
     with pytest.raises(conch.NotAcquired):  # The holder has the time to stop in.
         other.lock(name, 0.1, owner=None)
-    with pytest.raises(conch.Lost, match="stuck"):
+    with pytest.raises(conch.Lost, match="stuck") as lost:
         hold.release()
+    assert str(lost.value).count("is lost") == 1
     kind.release(name)
     other.lock(name, SOON).release()
 

@@ -161,7 +161,7 @@ func TestCertainDeathFreesLock(t *testing.T) {
 // The reason for the refusal depends on whether the rival's voter is in the first majority that
 // answers. So the ticket is shown at that voter, or while it is down.
 func TestHoldIsNotResumed(t *testing.T) {
-	for at, reason := range map[string]string{"a": "has passed on", "b": "do not know it"} {
+	for at, reason := range map[string]string{"a": "has gone to another holder", "b": "no longer know it"} {
 		report := withFleet(t, func(t *testing.T, f *fleet) {
 			p := f.enter(nil).withTicket()
 			if rival := f.rival("a"); happens(rival, fleetTTL) || !happens(rival, fleetTTL*6/10) {

@@ -54,9 +54,9 @@ func TestBadTickets(t *testing.T) {
 			{f.edited(func(t *ticket) { t.Time = algo.MaxTime + 1 }), bad, "damaged"},
 			{f.edited(func(t *ticket) { t.Token = 1 << 60 }), bad, "damaged"},
 			{f.edited(func(t *ticket) { t.Of = 3 }), bad, "damaged"},
-			{f.edited(func(t *ticket) { t.Key++ }), over, "do not know it"},
-			{f.edited(func(t *ticket) { t.Token = 1 << 52 }), over, "do not know it"},
-			{f.edited(func(t *ticket) { t.Peer = "nobody" }), over, "do not know it"},
+			{f.edited(func(t *ticket) { t.Key++ }), over, "no longer know it"},
+			{f.edited(func(t *ticket) { t.Token = 1 << 52 }), over, "no longer know it"},
+			{f.edited(func(t *ticket) { t.Peer = "nobody" }), over, "no longer know it"},
 		} {
 			for name := range f.servers {
 				f.refused(p.at(name).resume(t.Context(), c.change), c.code, c.words)
@@ -67,7 +67,7 @@ func TestBadTickets(t *testing.T) {
 		p.keep()
 		p.release()
 		time.Sleep(fleetTTL / 20)
-		f.refused(p.at("c").resume(t.Context()), over, "was unlocked")
+		f.refused(p.at("c").resume(t.Context()), over, "was released")
 		if next := f.enter(nil); next.token > p.token+1<<20 {
 			t.Errorf("token %d follows %d", next.token, p.token)
 		}

@@ -56,7 +56,7 @@ class Lateness:
         if late < self._term / 20:
             return None
         return (
-            f"the thread that renews it ran {late:.1f}s late. Other threads of this program kept"
+            f"The thread that renews it ran {late:.1f}s late. Other threads of this program kept"
             " the GIL, or the process was stopped or short of CPU time"
         )
 
