@@ -12,6 +12,15 @@ import (
 	"github.com/conchlock/conch/internal/server/page"
 )
 
+// momentOf returns the moment that an argument names, which may be a whole link to the page.
+func momentOf(arg string) string {
+	before, moment, found := strings.Cut(arg, "#")
+	if found || strings.Contains(before, "://") {
+		return moment
+	}
+	return arg
+}
+
 // checkMoment returns an error if the page could show nothing of a moment. The page itself says
 // what is wrong with the steps of a run, and shows the steps before that.
 func checkMoment(moment string) error {

@@ -2,8 +2,6 @@
 package playground
 
 import (
-	"strings"
-
 	"github.com/spf13/cobra"
 
 	"github.com/conchlock/conch/cmd/conch/exit"
@@ -26,8 +24,8 @@ func Play(ui *cobra.Command) *cobra.Command {
 		Long: "Serve a page on the loopback interface, and open it in the browser. On it, peers with any\n" +
 			"of the algorithms compete for a lock. You decide what happens next: deliver a message, cut\n" +
 			"a link, kill a peer, or let it play. Every step can be taken back.\n\n" +
-			"MOMENT is the part after # in the address of the page: the name of a prepared moment,\n" +
-			"such as maekawa-circle, or a whole run.\n\n" +
+			"MOMENT is a link to the page, or its part after #: the name of a prepared moment, such\n" +
+			"as maekawa-circle, or a whole run.\n\n" +
 			"With --site, write the page into a directory instead, for any web server. That needs Go and\n" +
 			"a clone of the repository.",
 		Args: exit.ArgsUpTo(1),
@@ -35,7 +33,7 @@ func Play(ui *cobra.Command) *cobra.Command {
 			if o.site != "" {
 				exit.Ignored(cmd, "with --site, which only writes files", "addr", "listen", "no-browser")
 				if len(args) > 0 {
-					exit.Warn(cmd, "the moment has no effect with --site: add #%s to the address of the page", args[0])
+					exit.Warn(cmd, "the moment has no effect with --site: add #%s to the address of the page", momentOf(args[0]))
 				}
 				if err := writeSite(cmd.Context(), o.site); err != nil {
 					return err
@@ -44,7 +42,7 @@ func Play(ui *cobra.Command) *cobra.Command {
 			}
 			moment := ""
 			if len(args) > 0 {
-				moment = strings.TrimPrefix(args[0], "#")
+				moment = momentOf(args[0])
 			}
 			if cmd.Flags().Changed("addr") {
 				return o.hand(cmd, ui, args)

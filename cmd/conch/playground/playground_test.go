@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 
@@ -87,6 +88,33 @@ func TestBadUsage(t *testing.T) {
 	conchtest.Refuses(t, root, "play --listen 8080", exit.Misused, "write HOST:PORT")
 	conchtest.Refuses(t, root, "play --listen 0.0.0.0:0", exit.Misused, "use an address of the loopback interface")
 	conchtest.Refuses(t, root, "play --site .", exit.Misused, "is not empty")
+}
+
+func TestLinkAsMoment(t *testing.T) {
+	root := &cobra.Command{Use: "conch"}
+	root.AddCommand(Play(nil))
+	conchtest.Refuses(t, root, "play http://127.0.0.1:8080/secret/#nosuch@2", exit.Misused, `there is no moment "nosuch"`)
+
+	for arg, want := range map[string]string{
+		"relay/3/1/ra":                         "relay/3/1/ra",
+		"#tie":                                 "tie",
+		"https://example.org/conch/?embed#tie": "tie",
+		"https://example.org/conch/":           "",
+	} {
+		if got := momentOf(arg); got != want {
+			t.Errorf("%s: got %q, want %q", arg, got, want)
+		}
+	}
+}
+
+func TestSiteOutsideACloneLeavesNothing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := writeSite(t.Context(), "public/conch"); err == nil {
+		t.Fatal("the site was written outside a clone")
+	}
+	if files, err := os.ReadDir("."); err != nil || len(files) > 0 {
+		t.Errorf("left behind: %v, %v", files, err)
+	}
 }
 
 func TestKnownMoments(t *testing.T) {

@@ -22,17 +22,25 @@ const engine = "github.com/conchlock/conch/internal/lab/play/wasm"
 
 // writeSite writes the page into a directory, with the engine compiled for the browser.
 func writeSite(ctx context.Context, dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("--site: %w", err)
-	}
-	if files, err := os.ReadDir(dir); err != nil {
+	if files, err := os.ReadDir(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("--site: %w", err)
 	} else if len(files) > 0 {
 		return exit.Usage("--site %s is not empty; name a new directory", dir)
 	}
-	if err := buildEngine(ctx, dir); err != nil {
+
+	// The directory is made only once the engine is compiled, so that a failure leaves nothing behind.
+	built, err := os.MkdirTemp("", "conch-engine")
+	if err != nil {
 		return err
 	}
+	defer os.RemoveAll(built)
+	if err := buildEngine(ctx, built); err != nil {
+		return err
+	}
+	if err := os.CopyFS(dir, os.DirFS(built)); err != nil {
+		return fmt.Errorf("--site: %w", err)
+	}
+
 	if err := os.CopyFS(dir, page.Files()); err != nil {
 		return err
 	}
