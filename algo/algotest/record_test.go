@@ -103,8 +103,17 @@ func (r rule) record(t *testing.T, file string) {
 	}
 	m := everyMistake()[i]
 	m.also = slices.Concat(m.also, unchecked, r.words)
+
+	// Links name the steps of a recording, so one that exists keeps them.
+	recorded := struct{ Word string }{r.run}
+	if text, err := os.ReadFile(r.file()); err == nil {
+		if err := json.Unmarshal(text, &recorded); err != nil {
+			t.Fatal(err)
+		}
+	}
+
 	out, err := overlay.Test(m.edits(), "-v", "-run", "^TestFind$", "../../internal/lab/play",
-		"-args", r.run, r.want, fmt.Sprint(r.faults), file)
+		"-args", recorded.Word, r.want, fmt.Sprint(r.faults), file)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -7,7 +7,7 @@ type rule struct {
 	run             string // the algorithm and the number of peers
 	want            string // what the verdict says in the end
 	faults          bool   // peers have to die for it
-	words           []edit // correct the reasons that the mistake would make false
+	words           []edit // correct the reasons and sentences that the mistake would make false
 }
 
 const (
@@ -28,6 +28,7 @@ var rules = []rule{
 		id: "relay-majority", run: "relay/4", what: "m14 a majority is half", want: twoInside,
 		title: "A majority is more than half.",
 		text:  "Any two majorities have a voter in common, and it votes for one peer at a time. Two halves need not.",
+		words: []edit{{"relay/internal/holder/whyTurn", "a majority", "half of the voters"}},
 	},
 	{
 		id: "relay-one-token", run: "relay/3", what: "m9 the token is kept as well as sent", want: twoInside,
@@ -84,16 +85,19 @@ var rules = []rule{
 		id: "lamport-heard", run: "lamport/3", what: "who is first in its queue does not wait to hear from everybody", want: twoInside,
 		title: "A peer enters only after it has heard from everybody.",
 		text:  "Otherwise an older request may still be on its way.",
+		words: []edit{{"lamport/whyEnters", "its request is the first, and it has heard from everybody since", "it knows of no older request"}},
 	},
 	{
 		id: "lamport-first", run: "lamport/3", what: "an older request does not keep anybody out", want: twoInside,
 		title: "Only the first in the queue enters.",
 		text:  "All peers have the same queue, so they agree who that is.",
+		words: []edit{{"lamport/whyEnters", "its request is the first, and it has heard from everybody since", "it has heard from everybody since it asked"}},
 	},
 	{
 		id: "lamport-release", run: "lamport/2", what: "a release does not empty the place in the queue", want: forever,
 		title: "A release removes the request from every queue.",
 		text:  "Otherwise a peer that has left is first forever.",
+		words: []edit{{"lamport/whyNotFirst", "the times are equal, and the name decides for request %", "request % is still first in its queue"}},
 	},
 
 	{
@@ -121,6 +125,8 @@ var rules = []rule{
 		id: "maekawa-relinquish", run: "maekawa/3", what: "no RELINQUISH", want: forever,
 		title: "A peer that cannot get all locks gives one back if it is asked.",
 		text:  "Otherwise everybody keeps what it has, and nobody has enough.",
+		// A peer that counted its own lock as given back would say that it waits for itself.
+		words: []edit{{"maekawa/Machine.relinquish", "q.answer, q.inquired = failed, false", "q.inquired = false"}},
 	},
 	{
 		id: "maekawa-quorums", run: "maekawa/7", what: "two quorums do not meet", want: twoInside,
@@ -132,6 +138,7 @@ var rules = []rule{
 		id: "raymond-inside", run: "raymond/3", what: "the privilege is passed on while inside", want: twoInside,
 		title: "A peer that is inside keeps the privilege.",
 		text:  "The privilege is the right to enter. Whoever gets it, enters.",
+		words: []edit{{"raymond/whyNext", "the privilege is free, and this", "this"}},
 	},
 	{
 		id: "raymond-on", run: "raymond/5", what: "a neighbour's request is not passed on", want: forever,

@@ -19,18 +19,48 @@ const (
 // algo/algotest runs it over code with a mistake, and records the run for the page.
 //
 // Its arguments are ALGORITHM/PEERS, a regular expression for the verdict, whether peers may be
-// killed, and the file to write.
+// killed, and the file to write. If the first one is a whole run, that is recorded without a search.
 func TestFind(t *testing.T) {
 	if flag.NArg() != 4 {
 		t.Skip("TestRecordings of algo/algotest runs it")
 	}
 	find, want, faults, out := flag.Arg(0), flag.Arg(1), flag.Arg(2) == "true", flag.Arg(3)
+	wanted := regexp.MustCompile(want)
+	setup, best, err := Parse(find)
+	if err != nil {
+		setup, best = shortest(t, find, wanted, faults)
+	}
+	if _, verdict := replay(t, setup, best); !wanted.MatchString(verdict.Text) {
+		t.Fatalf("%s ends with %q, not with %s", Word(setup, best), verdict.Text, want)
+	}
+	checkSentences(t, setup, inTurn(best))
+
+	var p Player
+	run, err := p.Play(Word(setup, best), 0)
+	if err != nil || run.Wrong != "" {
+		t.Fatal(err, run.Wrong)
+	}
+	for i := range run.Frames { // nobody can go on from here
+		f := &run.Frames[i]
+		f.Can, f.Next, f.Network, f.Advice = "", "", "", ""
+	}
+	text, err := json.Marshal(run)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(out, append(text, '\n'), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%s\n%s", run.Word, run.Frames[len(run.Frames)-1].Verdict.Text)
+}
+
+// shortest searches the runs of ALGORITHM/PEERS for a short one with the wanted verdict.
+func shortest(t *testing.T, find string, wanted *regexp.Regexp, faults bool) (Setup, []Step) {
 	var (
-		wanted = regexp.MustCompile(want)
-		best   []Step
-		setup  Setup
-		found  int
-		seen   = make(map[string]bool)
+		best  []Step
+		setup Setup
+		found int
+		seen  = make(map[string]bool)
 	)
 	for seed := uint64(1); seed <= findSeeds && found < findBest; seed++ {
 		s, _, err := Parse(find + "/1/")
@@ -52,25 +82,9 @@ func TestFind(t *testing.T) {
 		for text := range seen {
 			t.Log(text)
 		}
-		t.Fatalf("in %d runs, no verdict says %s", findSeeds, want)
+		t.Fatalf("in %d runs, no verdict says %s", findSeeds, wanted)
 	}
-	var p Player
-	run, err := p.Play(Word(setup, best), 0)
-	if err != nil || run.Wrong != "" {
-		t.Fatal(err, run.Wrong)
-	}
-	for i := range run.Frames { // nobody can go on from here
-		f := &run.Frames[i]
-		f.Can, f.Next, f.Network = "", "", ""
-	}
-	text, err := json.Marshal(run)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(out, append(text, '\n'), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("%s\n%s", run.Word, run.Frames[len(run.Frames)-1].Verdict.Text)
+	return setup, best
 }
 
 // byChance plays a run until a rule is broken.

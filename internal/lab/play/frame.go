@@ -2,6 +2,7 @@ package play
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,16 +29,18 @@ type Frame struct {
 	// Next is what happens next by itself, and Network the same if programs do nothing.
 	Next    string `json:"next,omitempty"`
 	Network string `json:"network,omitempty"`
+	Advice  string `json:"advice,omitempty"` // how to go on, if Network is empty
 }
 
 // Peer is a peer in a frame.
 type Peer struct {
 	Name      string  `json:"name"`
 	Clock     uint64  `json:"clock"`
-	Life      uint64  `json:"life"`      // how many times it has started
-	Condition string  `json:"condition"` // running, paused or dead
-	Phase     string  `json:"phase"`     // idle, waiting or inside
-	Why       string  `json:"why"`       // it is there, in one sentence
+	Life      uint64  `json:"life"`            // how many times it has started
+	Condition string  `json:"condition"`       // running, paused or dead
+	Phase     string  `json:"phase"`           // idle, waiting or inside
+	Why       string  `json:"why"`             // it is there, in one sentence
+	Rests     string  `json:"rests,omitempty"` // the name of the algorithm's token, if that rests here
 	Token     uint64  `json:"token,omitempty"`
 	Lease     float64 `json:"lease,omitempty"` // seconds until its hold ends; negative if it has, and the peer has yet to notice
 }
@@ -103,6 +106,8 @@ func (w *world) frame(at int) Frame {
 		}
 		if s, ok := w.next(at, false); ok {
 			f.Network = s.String()
+		} else {
+			f.Advice = w.advice()
 		}
 	}
 	return f
@@ -111,7 +116,7 @@ func (w *world) frame(at int) Frame {
 // peer says where a peer stands.
 func (w *world) peer(i int) Peer {
 	s, p := w.net.Standing(i, 0), w.peers[i]
-	f := Peer{Name: string(name(i)), Clock: uint64(s.Clock), Life: uint64(s.Incarnation), Condition: p.condition.String(), Phase: "idle"}
+	f := Peer{Name: string(name(i)), Clock: uint64(s.Clock), Life: uint64(s.Incarnation), Condition: p.condition.String(), Phase: "idle", Rests: w.resting(i)}
 	switch {
 	case w.net.Wants(i, 0):
 		f.Phase = "waiting"
@@ -122,12 +127,25 @@ func (w *world) peer(i int) Peer {
 		}
 	}
 	f.Why = w.describe(i, s)
+	if f.Rests != "" {
+		f.Why += " The " + f.Rests + " rests here."
+	}
 	return f
 }
 
 // holds reports whether a peer is inside, with a lease that has not ended if there are leases.
 func (w *world) holds(i int) bool {
 	return w.net.Inside(i, 0) && (!w.leases || w.net.Standing(i, 0).Left > 0)
+}
+
+// holders lists the peers that hold the lock.
+func (w *world) holders() (names []algo.PeerName) {
+	for i := range w.peers {
+		if w.holds(i) {
+			names = append(names, name(i))
+		}
+	}
+	return names
 }
 
 // list writes names as in a sentence.
@@ -158,14 +176,8 @@ func (w *world) verdict() Verdict {
 	if err := w.stuck(); err != nil {
 		return Verdict{Text: "Deadlock: " + err.Error() + "."}
 	}
-	var inside []algo.PeerName
-	together := true
-	for i := range w.peers {
-		if w.holds(i) {
-			inside = append(inside, name(i))
-			together = together && w.peers[i].shares
-		}
-	}
+	inside := w.holders()
+	together := !slices.ContainsFunc(inside, func(p algo.PeerName) bool { return !w.peers[number(p)].shares })
 	switch len(inside) {
 	case 0:
 		return Verdict{OK: true, Text: "Safe so far: nobody is inside."}

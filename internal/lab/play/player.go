@@ -11,10 +11,11 @@ import (
 // Run is a run as the page gets it.
 type Run struct {
 	Setup
-	Word   string  `json:"word"`            // of the run, as far as it could be played
-	From   int     `json:"from"`            // the number of the first frame
-	Frames []Frame `json:"frames"`          // one more than there are steps
-	Cost   Cost    `json:"cost"`            // what an entry takes, according to the paper
+	Word   string  `json:"word"`   // of the run, as far as it could be played
+	From   int     `json:"from"`   // the number of the first frame
+	Frames []Frame `json:"frames"` // one more than there are steps
+	Cost   Cost    `json:"cost"`   // what an entry takes, according to the paper
+	Shape  Shape   `json:"shape,omitzero"`
 	Wrong  string  `json:"wrong,omitempty"` // why the rest was not played
 }
 
@@ -43,7 +44,7 @@ func (p *Player) Play(word string, from int) (Run, error) {
 		return Run{}, wrong
 	}
 	from = max(0, min(from, len(steps)))
-	r := Run{Setup: setup, From: from, Frames: []Frame{}, Cost: costOf(setup)}
+	r := Run{Setup: setup, From: from, Frames: []Frame{}, Cost: costOf(setup), Shape: shapeOf(setup)}
 	if wrong != nil {
 		r.Wrong = fmt.Sprintf("The end of this run was not played: %v.", wrong)
 	}

@@ -3,6 +3,7 @@ package play
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/conchlock/conch/algo"
@@ -52,6 +53,8 @@ func (w *world) describe(i int, s sim.Standing) string {
 		return fmt.Sprintf("It is inside with fencing token %d.", p.token)
 	case inside:
 		return "It believes that it is inside, but its lease has ended."
+	case w.net.Wants(i, 0) && w.leases:
+		return w.whyWaitsWithLeases(i, s)
 	case w.net.Wants(i, 0):
 		return w.whyWaits(i, s.WaitsFor)
 	case s.Outlived > 0:
@@ -62,10 +65,7 @@ func (w *world) describe(i int, s sim.Standing) string {
 
 // whyWaits says for whom a peer waits, and what is in its way at the first of these where that is known.
 func (w *world) whyWaits(i int, whom []algo.PeerName) string {
-	switch {
-	case len(whom) == 0 && w.leases:
-		return "It waits until time has passed."
-	case len(whom) == 0:
+	if len(whom) == 0 {
 		return "It waits."
 	}
 
@@ -76,6 +76,53 @@ func (w *world) whyWaits(i int, whom []algo.PeerName) string {
 		}
 	}
 	return text
+}
+
+// whyWaitsWithLeases says what a waiter of relay knows, and then how things are. The token moves
+// from holder to holder without telling the waiters, so the two often differ.
+func (w *world) whyWaitsWithLeases(i int, s sim.Standing) string {
+	var said []string
+	if reached := w.reached(i); 2*reached <= w.Peers {
+		said = append(said, fmt.Sprintf("It has no majority: it reaches %d of %d peers, counting itself.", reached, w.Peers))
+	}
+
+	followsVote := slices.Equal(s.WaitsFor, []algo.PeerName{s.Lent})
+	switch {
+	case len(s.WaitsFor) == 0:
+		said = append(said, "It waits until time has passed.")
+	case followsVote && s.Lent == w.peers[i].elected:
+		said = append(said, fmt.Sprintf("It waits, and has voted for %s.", s.Lent))
+	case followsVote:
+		said = append(said, fmt.Sprintf("It last knew the token at %s.", s.Lent))
+	default:
+		said = append(said, "It waits for "+list(s.WaitsFor)+".")
+	}
+
+	if inside := w.holders(); len(inside) == 1 {
+		said = append(said, list(inside)+" is inside.")
+	} else if len(inside) > 1 {
+		said = append(said, list(inside)+" are inside.")
+	}
+	if w.tokenTo != "" {
+		said = append(said, fmt.Sprintf("The token is on its way to %s.", w.tokenTo))
+	}
+	for _, p := range s.WaitsFor {
+		if j := number(p); !w.runs(j) {
+			said = append(said, fmt.Sprintf("%s %s.", p, w.obstacle(j, i)))
+			break
+		}
+	}
+	return strings.Join(said, " ")
+}
+
+// reached counts the peers that a running peer can talk to, itself included.
+func (w *world) reached(i int) (count int) {
+	for j := range w.peers {
+		if w.talks(i, j) {
+			count++
+		}
+	}
+	return count
 }
 
 // obstacle says how peer j is in the way of peer i, to follow j's name. It may be empty.

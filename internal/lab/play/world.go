@@ -15,6 +15,9 @@ import (
 // TTL is how long leases last.
 const TTL = algo.Duration(5 * time.Second)
 
+// voteKind is the kind of the message with which a voter of relay lends its vote.
+const voteKind = "vote"
+
 // world is a cluster at one moment: the network, and what is wrong with it.
 type world struct {
 	Setup
@@ -24,8 +27,9 @@ type world struct {
 	links    []link // from*Peers+to
 	resource resource
 	sent     map[sim.PacketID]letter
-	letters  int   // how many there have been
-	broken   error // the rule that was broken; nothing happens after that
+	letters  int           // how many there have been
+	tokenTo  algo.PeerName // the receiver of the token, while that is on its way
+	broken   error         // the rule that was broken; nothing happens after that
 
 	entries int
 	counted int // messages that are not upkeep
@@ -35,9 +39,10 @@ type world struct {
 // peer is what the network does not know of a peer.
 type peer struct {
 	condition condition
-	token     algo.Token // the last one that its program was given
-	lowest    algo.Token // of those that were inside then
-	shares    bool       // it lets others in that share the lock
+	token     algo.Token    // the last one that its program was given
+	lowest    algo.Token    // of those that were inside then
+	shares    bool          // it lets others in that share the lock
+	elected   algo.PeerName // the peer for which it has voted, until it hears that the vote has gone elsewhere
 
 	// precedes says, by peer, why its open request makes that peer's open request wait.
 	// It is empty once either request has ended.
@@ -251,6 +256,9 @@ func (w *world) note(i int, outputs []algo.Output) {
 				w.counted++
 			}
 			p.precedes[number(o.To)] = ""
+			if o.Message.Kind() == voteKind {
+				p.elected = o.To
+			}
 		case algo.Note:
 			// Other notes tell of one step, and may be false after the next.
 			if o.To != "" && o.Why.About.Peer == name(i) {
@@ -259,6 +267,9 @@ func (w *world) note(i int, outputs []algo.Output) {
 		}
 	}
 
+	if p.elected != "" && p.elected != w.net.Standing(i, 0).Lent {
+		p.elected = ""
+	}
 	for j := range w.peers {
 		for k := range w.peers {
 			if !w.net.Wants(j, 0) || !w.net.Wants(k, 0) {
@@ -279,7 +290,12 @@ func (w *world) post(i, at int, outputs []algo.Output) (gone []int) {
 	}
 	under := w.net.Underway(nil)
 	known := make(map[sim.PacketID]letter, len(under))
+	w.tokenTo = ""
+	token := tokenOf(w.Algorithm)
 	for _, u := range under {
+		if u.Message.Kind() == token {
+			w.tokenTo = name(u.To)
+		}
 		l, ok := w.sent[u.ID]
 		if !ok && u.From == i && len(why[u.To]) > 0 {
 			o := why[u.To][0]

@@ -1,6 +1,10 @@
 package sim
 
-import "github.com/conchlock/conch/algo"
+import (
+	"slices"
+
+	"github.com/conchlock/conch/algo"
+)
 
 // Underway is a message on its way.
 type Underway struct {
@@ -31,6 +35,7 @@ type Standing struct {
 	Clock       algo.Time
 	Incarnation algo.Incarnation
 	WaitsFor    []algo.PeerName
+	Lent        algo.PeerName // has its vote, as far as it knows; empty without leases
 	Left        algo.Duration // until its hold ends, by its own clock; 0 without a lease
 	Outlived    algo.Duration // for how long programs that an earlier incarnation served may still believe that they are inside
 }
@@ -43,6 +48,9 @@ func (n *Network) Standing(i, lock int) Standing {
 		Incarnation: p.incarnation,
 		WaitsFor:    p.waitsFor(n.locks, lock),
 	}
+	if voter, ok := p.process.(algo.Leaser); ok {
+		s.Lent, _ = voter.Lent(n.locks[lock])
+	}
 	for _, f := range n.formers {
 		if f.peer == i {
 			s.Outlived = max(s.Outlived, f.holds[lock].deadline.Sub(n.formerNow(&f)))
@@ -52,6 +60,16 @@ func (n *Network) Standing(i, lock int) Standing {
 		s.Left = d.Sub(n.now(i))
 	}
 	return s
+}
+
+// EntersAtOnce reports whether peer i is idle, and would enter in the step in which it asked for a lock.
+func (n *Network) EntersAtOnce(i, lock int) bool {
+	p := n.peers[i]
+	if p.phase[lock] != idle {
+		return false
+	}
+	ask := algo.Input{Kind: algo.Acquire, Lock: n.locks[lock], Time: p.clock.Now() + 1, Now: n.now(i)}
+	return slices.ContainsFunc(p.process.Clone().Step(ask, nil), func(o algo.Output) bool { return o.Kind == algo.Enter })
 }
 
 // Possible says whether a step is possible now.
