@@ -85,8 +85,7 @@ export class Controls {
   private action(key: string): (() => void) | undefined {
     const peer = key.length === 1 ? key.charCodeAt(0) - 97 : -1;
     if (peer >= 0 && peer < (this.store.frame?.peers.length ?? 0)) {
-      const step = this.menu.first(peer);
-      return step ? () => void this.store.act(step) : undefined;
+      return (): void => void this.store.act((): string | undefined => this.menu.first(peer));
     }
     const keys: Record<string, () => void> = {
       ArrowRight: () => this.once(),

@@ -42,7 +42,7 @@ export function arrange(messages: Traveller[], obstacles: Box[], stageWidth: num
     let best = { part: wanted, box: beside(m, wanted, lane, stageWidth), covered: Infinity };
     for (const [part, aside] of candidates(m, wanted, limit)) {
       const box = beside(m, part, aside, stageWidth);
-      const covered = taken.reduce((sum: number, other: Box): number => sum + overlap(box, other), 0);
+      const covered = covering(box, taken);
       if (covered < best.covered) {
         best = { part, box, covered };
       }
@@ -83,6 +83,11 @@ function beside(m: Traveller, part: number, aside: number, stageWidth: number): 
 export function within(x: number, width: number, stageWidth: number): number {
   const margin = width / 2 + 2;
   return Math.max(margin, Math.min(x, stageWidth - margin));
+}
+
+// covering returns how much of some other boxes a box covers.
+export function covering(box: Box, others: Box[]): number {
+  return others.reduce((sum: number, other: Box): number => sum + overlap(box, other), 0);
 }
 
 // overlap returns the area that two boxes share, if each has a thin margin.

@@ -105,7 +105,7 @@ export class Menu {
         "data-step": c.step,
         click: () => {
           this.close();
-          void this.store.act(c.step ?? "");
+          void this.store.act((): string | undefined => c.step);
         },
       }, c.text),
     );

@@ -49,14 +49,14 @@ export class Opener {
   }
 
   private async moment(m: Moment): Promise<Opened> {
-    return { ...(await this.run(m.run)), at: m.at, story: { name: m.id, card: m.id, text: `At step ${m.at}: ${m.text} Press Play to go on.` } };
+    return { ...(await this.run(m.run)), at: m.at, story: { name: m.id, card: m.id, about: m.at, text: `At step ${m.at}: ${m.text} Press Play to go on.` } };
   }
 
   private async switchedOff(rule: Rule): Promise<Opened> {
     const run = await load<Run>(`rules/${rule.id}.json`);
     const text = `This rule is switched off: ${rule.title} ${rule.text} Press Play to see what goes wrong.`;
     const more = this.config.engine ? { text: "The same steps with the rule", address: withRule + rule.id } : undefined;
-    return { source: new Recording(run.frames, run.algorithm, run.cost), at: 0, story: { name: rule.id, card: rule.id, text, more } };
+    return { source: new Recording(run.frames, run.algorithm, run.cost, run.shape), at: 0, story: { name: rule.id, card: rule.id, about: 0, text, more } };
   }
 
   // switchedOn plays the steps of a recording with the real algorithm, up to the first one that has
@@ -72,6 +72,7 @@ export class Opener {
     const story = {
       name: withRule + rule.id,
       card: rule.id,
+      about: at,
       text: `The rule is on: ${rule.title} It prevents the failure at step ${at}. Without it, ${deeds(recorded.frames[at])}.`,
       more: { text: "This step without the rule", address: `${rule.id}@${at}` },
     };
@@ -84,9 +85,15 @@ export class Opener {
     return { source: new Playground(engine, run), at: run.frames.length - 1, notice: run.wrong };
   }
 
-  private start(): Promise<Engine> {
+  // start returns the engine. After a failed download, the next call tries again.
+  private async start(): Promise<Engine> {
     this.engine ??= this.config.engine === "http" ? Promise.resolve(httpEngine) : wasmEngine();
-    return this.engine;
+    try {
+      return await this.engine;
+    } catch (e) {
+      this.engine = undefined;
+      throw e;
+    }
   }
 }
 
@@ -95,7 +102,7 @@ function outcome(f: Frame): string {
   return JSON.stringify([f.peers.map((p: Peer): string => p.phase), f.messages.map((m: Message): string => `${m.from} ${m.to} ${m.kind}`)]);
 }
 
-// deeds says what the peer did in a step. It leaves out the reasons, which a missing rule makes wrong.
+// deeds says what the peer did in a step. It leaves out the reasons.
 function deeds(f: Frame): string {
   const done = (f.then ?? []).map((line: string): string => line.split(":")[0]);
   return `${f.peers[f.actor].name} ${done.join(", and ") || "sends nothing"}`;

@@ -1,11 +1,12 @@
 import type { Engine } from "./engine.js";
-import type { Cost, Frame, Run } from "./types.js";
+import type { Cost, Frame, Run, Shape } from "./types.js";
 
 // Source is where frames come from: a playground, a recording or a running cluster.
 export interface Source {
   readonly kind: "playground" | "recording" | "live";
   readonly frames: Frame[];
   readonly cost?: Cost;
+  readonly shape?: Shape;
   // algorithm is the one that the peers run, if it is known.
   readonly algorithm?: string;
   // grow adds the frame that follows by itself; false: nothing does.
@@ -21,6 +22,7 @@ export class Playground implements Source {
   readonly kind = "playground";
   frames: Frame[];
   readonly cost: Cost;
+  readonly shape?: Shape;
   readonly algorithm: string;
   readonly peers: number;
   readonly seed: number;
@@ -28,6 +30,7 @@ export class Playground implements Source {
   constructor(private readonly engine: Engine, run: Run) {
     this.frames = run.frames;
     this.cost = run.cost;
+    this.shape = run.shape;
     this.algorithm = run.algorithm;
     this.peers = run.peers;
     this.seed = run.seed;
@@ -66,5 +69,5 @@ export class Playground implements Source {
 // Recording is a run that can only be watched.
 export class Recording implements Source {
   readonly kind = "recording";
-  constructor(readonly frames: Frame[], readonly algorithm: string, readonly cost?: Cost) {}
+  constructor(readonly frames: Frame[], readonly algorithm: string, readonly cost?: Cost, readonly shape?: Shape) {}
 }

@@ -3,7 +3,8 @@ import type { Frame } from "./types.js";
 
 // Story is what a prepared run is about.
 export interface Story {
-  name: string; // in the address
+  name?: string; // in the address, until the run differs from the prepared one
+  about: number; // the step that the text speaks of
   card: string; // the ID of its card in the catalog
   text: string;
   more?: { text: string; address: string }; // a link
@@ -35,7 +36,7 @@ export class Store {
 
   // address is what stands behind # in a link to what is shown.
   get address(): string | undefined {
-    return this.story ? `${this.story.name}@${this.at}` : this.source?.address?.(this.at);
+    return this.story?.name ? `${this.story.name}@${this.at}` : this.source?.address?.(this.at);
   }
 
   watch(watcher: (store: Store) => void): void {
@@ -96,7 +97,7 @@ export class Store {
     await this.alone(async () => {
       grown = (await source.grow?.(this.programs)) ?? false;
       if (grown && this.source === source) {
-        this.story = undefined; // the prepared run has ended
+        this.depart(source.frames.length - 2);
       }
       if (stops !== this.stops || this.held) {
         this.changed();
@@ -116,21 +117,32 @@ export class Store {
     if (!this.frame?.verdict.ok) {
       return "A rule is broken, and the run ends here. Go back to see how it came to that.";
     }
-    return "Nothing more happens by itself. Ask for the lock at a peer.";
+    return `Nothing more happens by itself. ${this.frame.advice ?? ""}`;
   }
 
-  // act takes a step of somebody's choice.
-  async act(step: string): Promise<void> {
+  // depart notes that the run differs from the prepared one after a step. The story stays if the
+  // run still leads through its step.
+  private depart(after: number): void {
+    this.story = this.story && after >= this.story.about ? { ...this.story, name: undefined } : undefined;
+  }
+
+  // act takes a step of somebody's choice. It calls choose once all earlier steps are taken.
+  async act(choose: () => string | undefined): Promise<void> {
     const source = this.source;
     if (!source?.act) {
       return;
     }
     await this.alone(async () => {
+      const step = this.source === source ? choose() : undefined;
+      if (step === undefined) {
+        return;
+      }
+
       await source.act?.(this.at, step);
       if (this.source !== source) {
         return;
       }
-      this.story = undefined; // from here on it is another one
+      this.depart(this.at);
       if (source.kind !== "live") {
         this.move(this.at + 1);
       }

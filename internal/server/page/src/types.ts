@@ -19,6 +19,7 @@ export interface Frame {
   can?: string;
   next?: string;
   network?: string;
+  advice?: string;
 }
 
 export interface Peer {
@@ -28,6 +29,7 @@ export interface Peer {
   condition: "running" | "paused" | "dead";
   phase: "idle" | "waiting" | "inside";
   why: string;
+  rests?: string;
   token?: number;
   lease?: number;
 }
@@ -78,6 +80,12 @@ export interface Cost {
   heavyMean: number;
 }
 
+// Shape has the links that an algorithm uses, if that is not all of them.
+export interface Shape {
+  ring?: boolean;
+  parents?: number[];
+}
+
 export interface Run {
   algorithm: string;
   peers: number;
@@ -86,6 +94,7 @@ export interface Run {
   from: number;
   frames: Frame[];
   cost: Cost;
+  shape?: Shape;
   wrong?: string;
 }
 

@@ -73,8 +73,7 @@ export class Controls {
     action(key) {
         const peer = key.length === 1 ? key.charCodeAt(0) - 97 : -1;
         if (peer >= 0 && peer < (this.store.frame?.peers.length ?? 0)) {
-            const step = this.menu.first(peer);
-            return step ? () => void this.store.act(step) : undefined;
+            return () => void this.store.act(() => this.menu.first(peer));
         }
         const keys = {
             ArrowRight: () => this.once(),

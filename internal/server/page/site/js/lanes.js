@@ -11,7 +11,7 @@ export function arrange(messages, obstacles, stageWidth) {
         let best = { part: wanted, box: beside(m, wanted, lane, stageWidth), covered: Infinity };
         for (const [part, aside] of candidates(m, wanted, limit)) {
             const box = beside(m, part, aside, stageWidth);
-            const covered = taken.reduce((sum, other) => sum + overlap(box, other), 0);
+            const covered = covering(box, taken);
             if (covered < best.covered) {
                 best = { part, box, covered };
             }
@@ -45,6 +45,9 @@ function beside(m, part, aside, stageWidth) {
 export function within(x, width, stageWidth) {
     const margin = width / 2 + 2;
     return Math.max(margin, Math.min(x, stageWidth - margin));
+}
+export function covering(box, others) {
+    return others.reduce((sum, other) => sum + overlap(box, other), 0);
 }
 function overlap(a, b) {
     const across = (a.width + b.width) / 2 + 1 - Math.abs(a.x - b.x);

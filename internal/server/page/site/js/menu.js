@@ -82,7 +82,7 @@ export class Menu {
             "data-step": c.step,
             click: () => {
                 this.close();
-                void this.store.act(c.step ?? "");
+                void this.store.act(() => c.step);
             },
         }, c.text));
         this.box.replaceChildren(h("h3", {}, title), h("p", {}, text), ...(act ? buttons : []));

@@ -33,13 +33,13 @@ export class Opener {
         return this.run(name || firstRun);
     }
     async moment(m) {
-        return { ...(await this.run(m.run)), at: m.at, story: { name: m.id, card: m.id, text: `At step ${m.at}: ${m.text} Press Play to go on.` } };
+        return { ...(await this.run(m.run)), at: m.at, story: { name: m.id, card: m.id, about: m.at, text: `At step ${m.at}: ${m.text} Press Play to go on.` } };
     }
     async switchedOff(rule) {
         const run = await load(`rules/${rule.id}.json`);
         const text = `This rule is switched off: ${rule.title} ${rule.text} Press Play to see what goes wrong.`;
         const more = this.config.engine ? { text: "The same steps with the rule", address: withRule + rule.id } : undefined;
-        return { source: new Recording(run.frames, run.algorithm, run.cost), at: 0, story: { name: rule.id, card: rule.id, text, more } };
+        return { source: new Recording(run.frames, run.algorithm, run.cost, run.shape), at: 0, story: { name: rule.id, card: rule.id, about: 0, text, more } };
     }
     async switchedOn(rule) {
         const [recorded, engine] = await Promise.all([load(`rules/${rule.id}.json`), this.start()]);
@@ -51,6 +51,7 @@ export class Opener {
         const story = {
             name: withRule + rule.id,
             card: rule.id,
+            about: at,
             text: `The rule is on: ${rule.title} It prevents the failure at step ${at}. Without it, ${deeds(recorded.frames[at])}.`,
             more: { text: "This step without the rule", address: `${rule.id}@${at}` },
         };
@@ -61,9 +62,15 @@ export class Opener {
         const run = await engine.play(word, 0);
         return { source: new Playground(engine, run), at: run.frames.length - 1, notice: run.wrong };
     }
-    start() {
+    async start() {
         this.engine ??= this.config.engine === "http" ? Promise.resolve(httpEngine) : wasmEngine();
-        return this.engine;
+        try {
+            return await this.engine;
+        }
+        catch (e) {
+            this.engine = undefined;
+            throw e;
+        }
     }
 }
 function outcome(f) {

@@ -3,6 +3,7 @@ export class Playground {
     kind = "playground";
     frames;
     cost;
+    shape;
     algorithm;
     peers;
     seed;
@@ -10,6 +11,7 @@ export class Playground {
         this.engine = engine;
         this.frames = run.frames;
         this.cost = run.cost;
+        this.shape = run.shape;
         this.algorithm = run.algorithm;
         this.peers = run.peers;
         this.seed = run.seed;
@@ -43,10 +45,12 @@ export class Recording {
     frames;
     algorithm;
     cost;
+    shape;
     kind = "recording";
-    constructor(frames, algorithm, cost) {
+    constructor(frames, algorithm, cost, shape) {
         this.frames = frames;
         this.algorithm = algorithm;
         this.cost = cost;
+        this.shape = shape;
     }
 }

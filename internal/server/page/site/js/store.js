@@ -17,7 +17,7 @@ export class Store {
         return (this.source?.frames.length ?? 1) - 1;
     }
     get address() {
-        return this.story ? `${this.story.name}@${this.at}` : this.source?.address?.(this.at);
+        return this.story?.name ? `${this.story.name}@${this.at}` : this.source?.address?.(this.at);
     }
     watch(watcher) {
         this.watchers.push(watcher);
@@ -66,7 +66,7 @@ export class Store {
         await this.alone(async () => {
             grown = (await source.grow?.(this.programs)) ?? false;
             if (grown && this.source === source) {
-                this.story = undefined;
+                this.depart(source.frames.length - 2);
             }
             if (stops !== this.stops || this.held) {
                 this.changed();
@@ -87,19 +87,26 @@ export class Store {
         if (!this.frame?.verdict.ok) {
             return "A rule is broken, and the run ends here. Go back to see how it came to that.";
         }
-        return "Nothing more happens by itself. Ask for the lock at a peer.";
+        return `Nothing more happens by itself. ${this.frame.advice ?? ""}`;
     }
-    async act(step) {
+    depart(after) {
+        this.story = this.story && after >= this.story.about ? { ...this.story, name: undefined } : undefined;
+    }
+    async act(choose) {
         const source = this.source;
         if (!source?.act) {
             return;
         }
         await this.alone(async () => {
+            const step = this.source === source ? choose() : undefined;
+            if (step === undefined) {
+                return;
+            }
             await source.act?.(this.at, step);
             if (this.source !== source) {
                 return;
             }
-            this.story = undefined;
+            this.depart(this.at);
             if (source.kind !== "live") {
                 this.move(this.at + 1);
             }

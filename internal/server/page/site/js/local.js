@@ -1,0 +1,4 @@
+"use strict";
+if (location.protocol === "file:") {
+    document.querySelector("#local")?.removeAttribute("hidden");
+}
