@@ -10,7 +10,7 @@ import (
 	"github.com/conchlock/conch/view"
 )
 
-// lead keeps the plan in the hold's note in step with the members, until ctx ends.
+// lead keeps the plan in the hold's note in step with the active replicas, until ctx ends.
 func (r *replica) lead(ctx context.Context, hold *conch.Hold) error {
 	stored, err := hold.Note(ctx)
 	if err != nil {
@@ -25,8 +25,8 @@ func (r *replica) lead(ctx context.Context, hold *conch.Hold) error {
 	written := false
 
 	// Each renewal of the leases brings a view, so a new member gets its share without a timer.
-	return r.locks.Watch(ctx, r.name+membersSuffix, func(v view.View) error {
-		replicas := eligible(v.Lock(r.name+membersSuffix).Sharers, current, v.At.Add(-hold.TTL()*3/2))
+	return r.locks.Watch(ctx, r.name+activeSuffix, func(v view.View) error {
+		replicas := eligible(v.Lock(r.name+activeSuffix).Sharers, current, v.At.Add(-hold.TTL()*3/2))
 		if v.Incomplete != "" || len(replicas) == 0 {
 			return nil
 		}

@@ -8,9 +8,10 @@
 // resource; see package [github.com/conchlock/conch/fence].
 //
 // Once the replicas have settled, their shares differ by at most one. A replica that comes takes only its
-// own share from the others. When a replica goes, only its partitions move: at once if it stops in good
-// order, and within 1.5 TTLs if it crashes. A clean restart of a peer moves nothing, unless the peer is embedded
-// in a replica. If there are more replicas than partitions, the others stand by.
+// own share from the others. When a replica goes, only its partitions move. If it stops in good order, each
+// moves as soon as its function has returned. If it crashes, they move within 1.5 TTLs. A clean restart of a peer
+// moves nothing, unless the peer is embedded in a replica. If there are more replicas than partitions, the others
+// stand by.
 //
 // A new replica gets its share after 1.5 to 2 TTLs, unless all replicas are that new. By then, the holds
 // of the process that it replaces have ended. So a replica in a crash loop harms at most one share at a time.
@@ -29,7 +30,8 @@
 // For the name "orders", the package uses these locks, and the program must not use them otherwise:
 //
 //   - "orders/0", "orders/1" and so on are held by the owners of the partitions.
-//   - "orders/members" is shared by all replicas.
+//   - "orders/members" is shared by all replicas, until their functions have returned.
+//   - "orders/active" is shared by the replicas that take partitions. A replica leaves it when it begins to stop.
 //   - "orders/plan" is held by the replica that assigns the partitions. Its note lists the owners.
 //
 // A replica asks only for the locks that the plan gives it. So an outdated plan can delay a partition, but
@@ -90,12 +92,13 @@ func WithErrorHandler(f func(err error)) Option {
 // If work returns before its context ends, even with nil, it has failed. Run reports that (see
 // [WithErrorHandler]), and calls work again after a pause that grows from 1 to 10 seconds. The partition
 // stays with this replica. To give all partitions away, end ctx. An error while work stops is reported too,
-// unless it is that of the context. Run does not recover from a panic of work, so the program crashes.
+// unless it is that of the context, and so is a call that takes more than 10 seconds to stop. Run does not
+// recover from a panic of work, so the program crashes.
 //
 // Run returns nil after ctx has ended. It outlasts outages, and returns only the errors that waiting cannot
 // cure: a wrong argument, [ErrTooManyReplicas], [conch.ErrClosed], a lack of rights, or a cluster without
-// shared locks. In every case, it first waits for all calls of work. Other replicas take over when the last
-// of them has returned. So to stop a replica, end ctx and wait for Run before you close the client or peer.
+// shared locks. In every case, it first waits for all calls of work. So to stop a replica, end ctx and wait
+// for Run before you close the client or peer.
 func Run(ctx context.Context, locks conch.Locks, name string, n int, work Func, options ...Option) error {
 	// Names that differ only in their spelling must lead to the same locks.
 	name, err := algo.LockName(name)

@@ -53,6 +53,7 @@ func TestReplicasComeAndGo(t *testing.T) {
 
 func TestEmbeddedReplicaHandsOverAtOnce(t *testing.T) {
 	withService(t, 4, 4, func(s *service) {
+		s.stopping = 0
 		s.client("a")
 		s.expect(time.Second)
 		r := s.embedded("d")
@@ -174,14 +175,14 @@ func TestEndedHoldsAreTakenAgain(t *testing.T) {
 	withService(t, 3, 2, func(s *service) {
 		s.client("a")
 		s.expect(time.Second)
-		for lock, moves := range map[string]int{"orders/1": 1, "orders/members": 2, "orders/plan": 0} {
+		for lock, moves := range map[string]int{"orders/1": 1, "orders/members": 2, "orders/active": 2, "orders/plan": 0} {
 			if _, err := s.cluster.Peer("b").EndAnyHold(s.Context(), lock, conch.Request{By: "test", Reason: "test"}); err != nil {
 				s.Fatal(err)
 			}
 			s.expectMoves("the end of "+lock, 5*time.Second, moves, moves)
 		}
-		if errs := s.reported(); len(errs) != 2 || !errors.Is(errs[0], conch.ErrLost) || !errors.Is(errs[1], conch.ErrLost) {
-			s.Errorf("got %v, want two lost holds", errs)
+		if errs := s.reported(); len(errs) != 3 || slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, conch.ErrLost) }) {
+			s.Errorf("got %v, want three lost holds", errs)
 		}
 	})
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // plan has the owner of each partition, or 0 for none. A replica is known by the token of its hold of the
-// members' lock.
+// lock of the active replicas.
 type plan []uint64
 
 // rebalance returns a plan in which the shares of the replicas differ by at most one, and in which as few

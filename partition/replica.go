@@ -17,6 +17,7 @@ import (
 // Replicas of different releases meet during a deployment, so these constants must not change.
 const (
 	membersSuffix = "/members"
+	activeSuffix  = "/active"
 	planSuffix    = "/plan"
 
 	// The lock of the members is a semaphore with this much room for each partition. That is enough for all
@@ -26,6 +27,9 @@ const (
 
 // The pause after a failure doubles from minPause to maxPause.
 const minPause, maxPause = time.Second, 10 * time.Second
+
+// slowStop is how long a function may take to return before a warning.
+const slowStop = 10 * time.Second
 
 var (
 	errReturned = errors.New("the function has returned nil before its context ended: it must run until then")
@@ -61,20 +65,23 @@ func (r *replica) join(ctx context.Context) error {
 }
 
 // serve follows the plan, and is a candidate for making it. It returns only when all work has stopped,
-// because the member's hold keeps replicas with another number of partitions out.
+// because the member's hold keeps replicas with another number of partitions out. It stops being active
+// without waiting for that, so that a slow function delays only its own partition.
 func (r *replica) serve(ctx context.Context, member *conch.Hold) error {
-	id := uint64(member.Token())
-	if r.countOlder(ctx, id) >= MaxReplicas {
+	if r.countOlder(ctx, uint64(member.Token())) >= MaxReplicas {
 		return fmt.Errorf("%w: %d others are running, which is the limit", ErrTooManyReplicas, MaxReplicas)
 	}
 
 	var tasks sync.WaitGroup
-	tasks.Go(func() {
-		r.retry(ctx, func(ctx context.Context) error { return r.locks.Lead(ctx, r.name+planSuffix, r.lead) })
+	err := r.locks.RWMutex(r.name+activeSuffix).RLocker().DoHold(ctx, func(ctx context.Context, active *conch.Hold) error {
+		tasks.Go(func() {
+			r.retry(ctx, func(ctx context.Context) error { return r.locks.Lead(ctx, r.name+planSuffix, r.lead) })
+		})
+		r.follow(ctx, uint64(active.Token()), &tasks)
+		return nil
 	})
-	r.follow(ctx, id, &tasks)
 	tasks.Wait()
-	return nil
+	return err
 }
 
 // countOlder returns how many members have certainly joined before the given one, and are still running.
@@ -88,8 +95,12 @@ func (r *replica) countOlder(ctx context.Context, id uint64) (count int) {
 	return count
 }
 
-// follow starts and stops a task for each partition that the plan gives to a member, until ctx ends.
+// follow starts and stops a task for each partition that the plan gives to a replica, until ctx ends.
+// It also returns if the peer has no room for its watch, because the replica would never learn of its share.
 func (r *replica) follow(ctx context.Context, id uint64, tasks *sync.WaitGroup) {
+	ctx, leave := context.WithCancel(ctx)
+	defer leave()
+
 	stops := make([]context.CancelFunc, r.n)
 	ended := make([]chan struct{}, r.n) // of the latest task of each partition
 	start := func(partition int) {
@@ -124,7 +135,13 @@ func (r *replica) follow(ctx context.Context, id uint64, tasks *sync.WaitGroup) 
 		}
 		return nil
 	}
-	r.retry(ctx, func(ctx context.Context) error { return r.locks.Watch(ctx, r.name+planSuffix, apply) })
+	r.retry(ctx, func(ctx context.Context) error {
+		err := r.locks.Watch(ctx, r.name+planSuffix, apply)
+		if errors.Is(err, client.ErrTooMany) {
+			leave()
+		}
+		return err
+	})
 }
 
 // read returns the plan in a note, or nil if it has none for this number of partitions.
@@ -148,6 +165,10 @@ func (r *replica) own(ctx context.Context, partition int) error {
 			return nil
 		}
 
+		returned := make(chan struct{})
+		defer close(returned)
+		defer context.AfterFunc(ctx, func() { r.warnIfSlow(partition, returned) })()
+
 		err := r.work(ctx, partition, hold)
 		if err == nil && ctx.Err() == nil {
 			err = errReturned
@@ -161,6 +182,15 @@ func (r *replica) own(ctx context.Context, partition int) error {
 		return fmt.Errorf("partition %d: %w", partition, err)
 	}
 	return nil
+}
+
+// warnIfSlow reports a partition unless returned is closed within slowStop.
+func (r *replica) warnIfSlow(partition int, returned <-chan struct{}) {
+	select {
+	case <-returned:
+	case <-time.After(slowStop):
+		r.report(fmt.Errorf("partition %d: the function is still running %v after its context ended: make it return sooner", partition, slowStop))
+	}
 }
 
 // retry calls f again and again, with pauses, until ctx ends. It reports the errors of f.
