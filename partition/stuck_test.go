@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/conchlock/conch"
@@ -26,19 +27,19 @@ func TestSlowFunctionDelaysOnlyItsPartition(t *testing.T) {
 		}
 		locks := s.cluster.Client("a")
 		go func() { result <- partition.Run(ctx, locks, "orders", s.n, work, partition.WithErrorHandler(s.record)) }()
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		leaving, staying := s.client("b"), s.client("c")
-		time.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 
 		// A replica that is stopping must neither keep its share nor inherit another.
 		stop()
 		s.stop(leaving)
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if share := s.share(staying); share != 5 {
 			s.Errorf("the last replica has %d partitions, want all but the slow one", share)
 		}
 
-		time.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if errs := s.reported(); len(errs) != 1 || !strings.Contains(errs[0].Error(), "partition 0: the function is still running") {
 			s.Errorf("got %v, want one warning about the slow function", errs)
 		}
@@ -63,7 +64,7 @@ func TestReplicaThatCannotWatchGetsNoShare(t *testing.T) {
 		sound := s.client("a")
 		s.expect(settle)
 		s.start(&replica{locks: unwatchable{s.cluster.Client("b")}})
-		time.Sleep(settle)
+		synctest.Sleep(settle)
 		if share := s.share(sound); share != 4 {
 			s.Errorf("the sound replica has %d partitions, want all 4", share)
 		}
@@ -79,7 +80,7 @@ func TestSeveralReplicasCrashTogether(t *testing.T) {
 		var doomed []*replica
 		for range 3 {
 			doomed = append(doomed, s.client("a"))
-			time.Sleep(time.Second / 2)
+			synctest.Sleep(time.Second / 2)
 		}
 		s.client("b")
 		s.expect(settle)
@@ -107,10 +108,10 @@ func TestNewNumberWaitsDuringFaults(t *testing.T) {
 				s.n = 3
 				s.client("a")
 				s.client("d,b")
-				time.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 
 				fault(s, old)
-				time.Sleep(settle)
+				synctest.Sleep(settle)
 				s.cluster.Heal()
 				s.kill(old)
 				s.expect(ttl + settle)
