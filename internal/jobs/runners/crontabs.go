@@ -28,8 +28,8 @@ type Look func(ctx context.Context, lock string) (view.View, error)
 func Find(ctx context.Context, look Look, jobs []view.Job) Crontabs {
 	var names []string
 	for i := range jobs {
-		// Without Active, the peer has found no runner, or the caller may not see the lock.
-		if c := jobs[i].Crontab; c.Active != "" {
+		// With neither, peers do not answer, or the caller may not see the lock.
+		if c := jobs[i].Crontab; c.Active != "" || c.Idle {
 			names = append(names, c.Name)
 		} else if name, isCheck := checked(&jobs[i]); isCheck {
 			names = append(names, name)
@@ -80,6 +80,14 @@ func checked(j *view.Job) (crontab string, isCheck bool) {
 	}
 	crontab, ofCron := cronname.OfProgram(run.Program)
 	return crontab, ofCron && j.Name == cronname.Check(crontab)
+}
+
+// Idle reports whether a job is a line or the check of a crontab that certainly has no active machine.
+func (all Crontabs) Idle(j *view.Job) bool {
+	if crontab, isCheck := checked(j); isCheck && j.Crontab.Name == "" {
+		return all[crontab].Idle
+	}
+	return j.Crontab.Idle
 }
 
 // Describe returns a line for each crontab that has a job in the list. It says where the crontab is active,

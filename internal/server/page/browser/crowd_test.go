@@ -38,9 +38,13 @@ func TestMoreLocksThanAViewLists(t *testing.T) {
 	o.says("#leaders", "scheduler at b")
 	o.hold("c", "lead", "scheduler", "scheduler at c")
 	o.takeLocks("b", 1100)
-
 	o.says("#locks", "At least 101 more locks are in use")
 	o.says("#leaders .holders", "scheduler at b")
+
+	o.hold("b", "lead", "sweeper", "sweeper at b")
+	o.says("#locks", "At least 102 more locks are in use")
+	o.do(chromedp.Reload()) // A new stream reads the history of leads at once.
+	o.says("#leaders", "sweeper at b")
 	o.says("#health h2", "No problem is known.")
 	o.follow("live/customer%2F1099")
 	o.says("#why", "Held by the importer")
@@ -150,7 +154,7 @@ func TestFilterAndSections(t *testing.T) {
 
 	o.shell(`! conch lock "$1" --once today --keep-output -- sh -c 'echo no paper >&2; exit 1'`, "z\u00fcrich")
 	for _, filter := range []string{"zu\u0308rich", "no paper"} {
-		o.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`filter.value = %q; void filter.dispatchEvent(new Event("input"))`, filter)))
+		o.filter(filter)
 		o.lists("jobs", "z\u00fcrich")
 	}
 }

@@ -219,7 +219,7 @@ func TestPeersFail(t *testing.T) {
 	if err := o.b.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	o.says("#health h2", "Peer a"+suffix+" is not ready: ")
+	o.says("#health h2", "No lock can be acquired at a"+suffix+".")
 	o.says("#health", "3 voters (1 can vote)")
 	o.says("#why", fmt.Sprintf("Cannot tell whether billing is held: no answer from b%s, c%[1]s.", suffix))
 	o.says("#why", fmt.Sprintf("No majority: b%s and c%[1]s are down.", suffix))

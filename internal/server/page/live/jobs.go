@@ -30,12 +30,14 @@ type Digest struct {
 	RunningOn   string `json:"running_on,omitempty"`
 }
 
-func digest(j view.Job, crontabs runners.Crontabs, may *rights.Rights, now time.Time) Digest {
+// digest takes the job's runners, and whether too few voters have answered.
+func digest(j view.Job, crontabs runners.Crontabs, stale bool, may *rights.Rights, now time.Time) Digest {
+	if stale || crontabs.Idle(&j) { // Nothing is known to start the next run.
+		j.Next = time.Time{}
+	}
 	d := Digest{Advice: crontabs.Advice(&j, now), Next: j.NextRun(), NoRun: !j.HasRun()}
 	d.Steps = may.Advise(j.Name, d.Steps...)
-	if j.Crontab.Idle { // No runner would start it.
-		d.Next = time.Time{}
-	}
+
 	if local := j.In(now); local.Location() != now.Location() {
 		now, d.Zone = local, local.Location().String()
 	}
@@ -72,6 +74,8 @@ type JobList struct {
 	Digests    map[string]Digest `json:"digests"`              // by the name of the job
 	// Crontabs says where each crontab is active, and which versions its runners use.
 	Crontabs []string `json:"crontabs,omitempty"`
+
+	runners runners.Crontabs
 }
 
 func jobsOf(ctx context.Context, s Source) *JobList {
@@ -81,10 +85,11 @@ func jobsOf(ctx context.Context, s Source) *JobList {
 	}
 
 	list.At = list.At.Local()
-	l := &JobList{Jobs: list, Crontabs: runners.Find(ctx, s.Look, list.Jobs).Describe(list.Jobs), Digests: make(map[string]Digest, len(list.Jobs))}
+	crontabs := runners.Find(ctx, s.Look, list.Jobs)
+	l := &JobList{Jobs: list, Crontabs: crontabs.Describe(list.Jobs), Digests: make(map[string]Digest, len(list.Jobs)), runners: crontabs}
 	may := rights.Of(s)
 	for _, j := range list.Jobs {
-		d := digest(j, nil, may, list.At)
+		d := digest(j, crontabs, list.Stale, may, list.At)
 		// All lines of a crontab have the same advice, so the list keeps only the command for a rerun.
 		// A dead run also keeps the command that ends the wait.
 		if rerun := j.RerunLine("To run it again"); j.Unknown == nil && slices.Contains(d.Steps, rerun) {
@@ -120,7 +125,7 @@ func runsOf(ctx context.Context, s Source, job string) (Runs, error) {
 		return Runs{History: history}, err
 	}
 
-	d := digest(*j, runners.Find(ctx, s.Look, []view.Job{*j}), rights.Of(s), history.At.Local())
+	d := digest(*j, runners.Find(ctx, s.Look, []view.Job{*j}), history.Stale, rights.Of(s), history.At.Local())
 	if j.State != view.JobPaused && j.State != view.JobRetired { // Nothing starts such a job.
 		d.Steps = append(d.Steps, stopStep(*j, rights.Of(s)))
 	}

@@ -52,5 +52,6 @@ func (f *follower) askLeads(ctx context.Context) (change, bool) {
 	if err != nil { // The other findings do not depend on the history.
 		leads = view.Holds{}
 	}
+	f.recent.Store(&leads)
 	return func(s *state) { s.setLeads(&leads) }, err == nil && len(locks.Silent) == 0
 }

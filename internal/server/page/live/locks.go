@@ -1,8 +1,8 @@
 package live
 
 import (
+	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +11,7 @@ import (
 	"github.com/conchlock/conch/internal/health/problems"
 	"github.com/conchlock/conch/internal/jobs/runners"
 	"github.com/conchlock/conch/internal/text/cronname"
+	"github.com/conchlock/conch/internal/text/labelparts"
 	"github.com/conchlock/conch/internal/text/lockname"
 	"github.com/conchlock/conch/view"
 )
@@ -38,19 +39,40 @@ const (
 	useAlerts   = "alerts"   // The holder is conch alerts.
 )
 
-var ledgerName = regexp.MustCompile(problems.Ledger + "[0-9a-f]{8}$")
-
-func ownLock(l *view.Lock) (_ OwnLock, isOwn bool) {
+// ownLock knows Conch's own locks by their callers, because a user's lock can have any name.
+func ownLock(v *view.View, l *view.Lock) (_ OwnLock, isOwn bool) {
 	if service, found := strings.CutSuffix(l.Name, lockname.LeadFailures); found {
-		return OwnLock{useFailures, service}, true
+		return OwnLock{useFailures, service}, l.Holder == nil || len(l.Sharers) > 0
 	}
-	if crontab, found := strings.CutSuffix(l.Name, cronname.Lock("")); found && isLead(l) {
-		return OwnLock{useRunners, crontab}, true
+	if crontab, found := strings.CutSuffix(l.Name, cronname.Lock("")); found {
+		return OwnLock{useRunners, crontab}, hasRunner(l)
 	}
 	if crontab, found := strings.CutSuffix(l.Name, cronname.Check("")); found {
-		return OwnLock{useCheck, crontab}, true
+		return OwnLock{useCheck, crontab}, hasRunner(new(v.Lock(cronname.Lock(crontab))))
 	}
-	return OwnLock{Use: useAlerts}, ledgerName.MatchString(l.Name)
+	if !strings.Contains(l.Name, problems.Ledger) {
+		return OwnLock{}, false
+	}
+	caller, _ := labelparts.Of(firstLabel(l))
+	return OwnLock{Use: useAlerts}, caller.Program == problems.LedgerProgram
+}
+
+func hasRunner(l *view.Lock) bool {
+	_, isRunner := cronname.ParseLabel(firstLabel(l))
+	return isRunner
+}
+
+// firstLabel returns the label of a lock's holder or, without one, of its next or last holder.
+func firstLabel(l *view.Lock) string {
+	switch {
+	case l.Holder != nil:
+		return l.Holder.Label
+	case len(l.Waiters) > 0:
+		return l.Waiters[0].Label
+	case l.Lapsing != nil:
+		return l.Lapsing.Label
+	}
+	return ""
 }
 
 // isLead reports whether a lock decides who leads.
@@ -61,20 +83,40 @@ func isLead(l *view.Lock) bool {
 	return len(l.Waiters) > 0 && l.Waiters[0].Leads
 }
 
-// leadersOf looks up the leaders of the services in a view of all locks, by name. That view has no notes,
-// and it can list a service's candidates but lack its leader.
-func leadersOf(ctx context.Context, s Source, all *view.View) map[string]view.Holder {
-	services := slices.DeleteFunc(slices.Clone(all.Locks), func(l view.Lock) bool { return !isLead(&l) })
-	leaders := make(map[string]view.Holder)
+// servicesOf returns the names of the locks that may decide who leads. If a view of all locks is cut short,
+// the crontabs and the recent leads add those that it may lack. Either may be nil.
+func servicesOf(all *view.View, jobs *JobList, leads *view.Holds) (names []string) {
+	for i := range all.Locks {
+		if isLead(&all.Locks[i]) {
+			names = append(names, all.Locks[i].Name)
+		}
+	}
+
+	if all.More > 0 {
+		for crontab := range cmp.Or(jobs, new(JobList)).runners {
+			names = append(names, cronname.Lock(crontab))
+		}
+		for _, lead := range cmp.Or(leads, new(view.Holds)).Holds {
+			names = append(names, lead.Lock)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// leadersOf looks up the locks of some services, and returns those that have a leader or a candidate, by
+// name. A view of all locks has no notes, and it can list a service's candidates but lack its leader.
+func leadersOf(ctx context.Context, s Source, services []string) map[string]view.Lock {
+	leaders := make(map[string]view.Lock)
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for _, service := range services[:min(len(services), maxLeaders)] {
 		asking.Go(func() {
-			v, err := s.Look(ctx, service.Name)
-			if leader := v.Lock(service.Name).Holder; err == nil && leader != nil {
+			v, err := s.Look(ctx, service)
+			if l := v.Lock(service); err == nil && isLead(&l) {
 				mu.Lock()
 				defer mu.Unlock()
-				leaders[service.Name] = *leader
+				leaders[service] = l
 			}
 		})
 	}
@@ -82,27 +124,36 @@ func leadersOf(ctx context.Context, s Source, all *view.View) map[string]view.Ho
 	return leaders
 }
 
-// locksOf completes a view with the result of leadersOf. Of all notes, it keeps only those of the users'
-// leaders, which are meant for others to read.
-func locksOf(v view.View, leaders map[string]view.Holder) *Locks {
+// withLeaders completes a view with the result of leadersOf.
+func withLeaders(v view.View, leaders map[string]view.Lock) view.View {
 	v.Locks = slices.Clone(v.Locks)
-	for i := range v.Locks {
-		l := &v.Locks[i]
-		leader, isKnown := leaders[l.Name]
-		switch {
-		case !isKnown:
+	for name, service := range leaders {
+		i, isListed := slices.BinarySearchFunc(v.Locks, name, func(l view.Lock, name string) int { return cmp.Compare(l.Name, name) })
+		if !isListed {
+			if v.More > 0 {
+				v.Locks = slices.Insert(v.Locks, i, service)
+			}
+			continue
+		}
+
+		switch l, leader := &v.Locks[i], service.Holder; {
 		case l.Holder == nil && v.More > 0:
-			l.Holder = &leader
-		case l.Holder != nil && l.Holder.Token == leader.Token:
+			l.Holder = leader
+		case l.Holder != nil && leader != nil && l.Holder.Token == leader.Token:
 			l.Holder = new(*l.Holder)
 			l.Holder.Note = leader.Note
 		}
 	}
+	return v
+}
 
+// locksOf prepares a view for the page. Of all notes, it keeps only those of the users' leaders, which are
+// meant for others to read.
+func locksOf(v view.View) *Locks {
 	shown := &Locks{View: *runners.ForPeople(v), Own: make(map[string]OwnLock)}
 	for i := range shown.Locks {
 		l := &shown.Locks[i]
-		own, isOwn := ownLock(l)
+		own, isOwn := ownLock(&v, &v.Locks[i]) // ForPeople has changed the labels.
 		if isOwn {
 			shown.Own[l.Name] = own
 		}
@@ -140,6 +191,6 @@ func lockOf(ctx context.Context, s Source, name string) (OneLock, error) {
 	v.Locks = slices.DeleteFunc(v.Locks, func(l view.Lock) bool {
 		return l.Holder == nil && len(l.Waiters) == 0 && l.Lent == nil && l.Lapsing == nil
 	})
-	shown := locksOf(v, nil)
+	shown := locksOf(v)
 	return OneLock{View: shown, Why: explain(&shown.View, v.At)}, nil
 }

@@ -3,7 +3,7 @@ import { get, h, patch } from "./dom.js";
 import { recentHolds } from "./holds.js";
 import type { Live } from "./live.js";
 import { noteLine, share, who } from "./rows.js";
-import { capital, duration } from "./words.js";
+import { duration, sentence } from "./words.js";
 
 const listed = 20; // waiters
 
@@ -16,7 +16,7 @@ export function showLock(live: Live, closable: boolean): void {
   const hidden = live.job ? !lock : !live.lock;
   patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", tabindex: -1, hidden },
     h("div", { class: "title" }, h("h2", {}, `Lock ${live.lock}`), h("button", { type: "button", class: "close", hidden: !closable }, "Close")),
-    h("div", { id: "why" }, ...sentences(live, lock).map((text: string): Node => h("p", {}, `${capital(text)}.`)), ...noteLine(lock?.holder)),
+    h("div", { id: "why" }, ...sentences(live, lock).map((text: string): Node => h("p", {}, sentence(text, live.peerNames))), ...noteLine(lock?.holder)),
     h("p", { class: "note", hidden: waiters.length === 0 }, "Waiting, in this order as far as is known:"),
     h("ol", {}, ...waiters.map((w: Waiter): Node => waiterLine(w, live))),
     h("p", { class: "note", hidden: more === 0 }, `and ${more} more`),

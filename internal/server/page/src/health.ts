@@ -2,7 +2,7 @@ import type { Finding, Job } from "./cluster.js";
 import { get, h, patch } from "./dom.js";
 import { jobAddress, type Live } from "./live.js";
 import { peerChips } from "./peers.js";
-import { capital, count, datesIn, list } from "./words.js";
+import { count, datesIn, list, sentence } from "./words.js";
 
 const linked = 10; // jobs with a problem that a job's screen names
 const localDate = datesIn();
@@ -11,17 +11,16 @@ const localDate = datesIn();
 // problems and the peers follow.
 export function showHealth(live: Live): void {
   const [worst, ...others] = findings(live);
-  const [headline, ...more] = worst.text.split(/(?<=\.) (?=[A-Z])/);
   const status = live.outage ? undefined : live.status;
-  const summary = status?.health.ready ? `Locks can be acquired at ${status.name}: ${status.summary}.` : `${capital(status?.summary ?? "")}.`;
+  const summary = status?.health.ready ? `Locks can be acquired at ${status.name}: ${status.summary}.` : sentence(status?.summary ?? "", live.peerNames);
   patch(get("#health"), h("section", { id: "health", class: worst.tone, role: "status" },
-    h("h2", {}, headline),
-    h("p", { hidden: more.length === 0 }, more.join(" ")),
-    h("ul", {}, ...others.map((f: Finding): Node => h("li", {}, f.text)), ...otherJobs(live)),
+    h("h2", {}, worst.text),
+    h("p", { hidden: !worst.detail }, worst.detail ?? ""),
+    h("ul", {}, ...others.map((f: Finding): Node => h("li", {}, [f.text, f.detail].filter(Boolean).join(" "))), ...otherJobs(live)),
     h("p", { class: "cluster", hidden: !status }, ...peerChips(live), h("span", { class: "dim" }, summary)),
   ));
 
-  const title = [live.job, headline.replace(/\.$/, ""), "Conch"].filter(Boolean).join(" · ");
+  const title = [live.job, worst.text.replace(/\.$/, ""), "Conch"].filter(Boolean).join(" · ");
   if (document.title !== title) {
     document.title = title;
   }
@@ -32,7 +31,9 @@ function findings(live: Live): Finding[] {
   const rate = (tone: Finding["tone"], ...texts: string[]): Finding[] => texts.filter(Boolean).map((text: string): Finding => ({ tone, text }));
   if (live.outage) {
     const { text, harmless, since } = live.outage;
-    return rate(harmless ? "warn" : "bad", text, live.view ? `What follows is the last known state, from ${localDate(new Date(since).toISOString())}.` : "");
+    const [headline, ...more] = text.split(". "); // The first sentence has no names.
+    const age = live.view ? `What follows is the last known state, from ${localDate(new Date(since).toISOString())}.` : "";
+    return [{ tone: harmless ? "warn" : "bad", text: sentence(headline, []), detail: more.join(". ") }, ...rate("plain", age)];
   }
 
   // A sentence counts the jobs in each of these groups, because there can be hundreds.
@@ -42,18 +43,19 @@ function findings(live: Live): Finding[] {
   const forgotten = inState("paused").filter((j: Job): boolean => j.pause?.overlong === true && !j.crontab?.retired);
   const counted = new Set([...hung, ...failed, ...overdue, ...forgotten].map((j: Job): string => j.name));
   const uncounted = (live.findings ?? []).filter((f: Finding): boolean => !counted.has(f.job ?? ""));
-  const found = (tone: Finding["tone"]): string[] => uncounted.filter((f: Finding): boolean => f.tone === tone).map(sentence);
+  const found = (tone: Finding["tone"]): Finding[] => uncounted.filter((f: Finding): boolean => f.tone === tone).map((f: Finding): Finding => inSentences(f, live));
 
   const problems = [
-    ...rate("bad", ...found("bad"), aboutJobs([hung, "hangs", "hang"], [failed, "has failed", "have failed"], [overdue, "is overdue", "are overdue"])),
+    ...found("bad"),
+    ...rate("bad", aboutJobs([hung, "hangs", "hang"], [failed, "has failed", "have failed"], [overdue, "is overdue", "are overdue"])),
+    ...found("warn"),
     ...rate("warn",
-      ...found("warn"),
       live.history.error && !live.history.value ? "The runs of this job are not known." : "",
       aboutJobs([inState("unknown"), "is in an unknown state", "are in an unknown state"]),
       aboutJobs([forgotten, "has been paused for over a week", "have been paused for over a week"]),
     ),
   ];
-  const doubts = rate("plain", ...found("plain"));
+  const doubts = found("plain");
   if (problems.length > 0) {
     return [...problems, ...doubts];
   }
@@ -63,9 +65,9 @@ function findings(live: Live): Finding[] {
   return doubts.length > 0 ? [...rate("plain", "No problem is known."), ...doubts] : rate("good", "All is well.");
 }
 
-// sentence leaves the first letter of a job's name alone.
-function sentence({ text, job }: Finding): string {
-  return (job ? text : capital(text)).replace(/\.?$/, ".");
+function inSentences({ tone, text, detail = "", job }: Finding, live: Live): Finding {
+  const names = job ? [job, ...live.peerNames] : live.peerNames;
+  return { tone, text: sentence(text, names), detail: sentence(detail, names) };
 }
 
 // otherJobs links from a job's screen to the other jobs that have a problem.

@@ -2,7 +2,7 @@ import type { Gap, Hold, Outcome } from "./cluster.js";
 import { h } from "./dom.js";
 import type { Live } from "./live.js";
 import { badge } from "./rows.js";
-import { capital, count, datesIn, list, runTime } from "./words.js";
+import { count, datesIn, list, runTime, sentence } from "./words.js";
 
 const tones: Record<Outcome, string> = { held: "busy", released: "good", lost: "bad", forced: "warn", unknown: "plain" };
 const date = datesIn();
@@ -44,5 +44,5 @@ function holdLine(hold: Hold): Node {
 
 function gapSentence({ peers, from, to, reason }: Gap): string {
   const when = from && to ? ` from ${date(from)} to ${date(to)}` : from ? ` since ${date(from)}` : to ? ` before ${date(to)}` : "";
-  return `Holds through ${list(peers)}${when} may be missing. ${capital(reason)}.`;
+  return `Holds through ${list(peers)}${when} may be missing. ${sentence(reason, peers)}`;
 }

@@ -1,5 +1,5 @@
 import { copy } from "./advice.js";
-import type { Link } from "./cluster.js";
+import type { Link, Lock } from "./cluster.js";
 import { showLock } from "./detail.js";
 import { get, h, patch } from "./dom.js";
 import { keepingFocus } from "./focus.js";
@@ -32,6 +32,11 @@ export class Overview {
 
   constructor() {
     this.filter.addEventListener("input", (): void => this.filterChanged());
+    this.filter.addEventListener("keydown", (e: KeyboardEvent): void => {
+      if (e.key === "Enter" && !e.isComposing && this.typedName) {
+        this.openLock(this.typedName);
+      }
+    });
     get("#overview").addEventListener("click", (e: Event): void => this.click(e.target as HTMLElement));
     addEventListener("keydown", (e: KeyboardEvent): void => {
       if (e.key === "Escape") {
@@ -52,6 +57,7 @@ export class Overview {
 
     if (live.job && live.job !== before) {
       scrollTo(0, 0);
+      get("#job").focus({ preventScroll: true });
     } else if (before && !live.job) {
       scrollTo(0, this.position);
       focusOn("data-job", before);
@@ -76,9 +82,18 @@ export class Overview {
       this.filter.value = this.filter.value === filter ? "" : filter;
       this.filterChanged();
     } else if (lock !== undefined) {
-      this.live?.choose(lock);
-      get("#lock").focus({ preventScroll: true });
+      this.openLock(lock);
     }
+  }
+
+  // typedName is the filter as the name of a lock. It is empty if the filter asks for a state.
+  private get typedName(): string {
+    return /(^|\s)is:/.test(this.filter.value) ? "" : this.filter.value.trim().normalize();
+  }
+
+  private openLock(lock: string): void {
+    this.live?.choose(lock);
+    get("#lock").focus({ preventScroll: true });
   }
 
   // filterChanged closes the panel of a lock that the filter hides.
@@ -125,7 +140,8 @@ export class Overview {
     const pending = live.outage ? "Not known." : "Loading";
 
     patch(get("#states"), h("p", { id: "states" }, ...stateFilters(live.jobs?.jobs ?? [], words, live)));
-    patch(get("#crontabs"), h("div", { id: "crontabs", class: "dim" }, ...(live.jobs?.crontabs ?? []).map((text: string): Node => h("p", {}, text))));
+    const crontabs = (live.jobs?.crontabs ?? []).filter((text: string): boolean => matches({ name: text, words: "" }, words));
+    patch(get("#crontabs"), h("div", { id: "crontabs", class: "dim" }, ...crontabs.map((text: string): Node => h("p", {}, text))));
     get("#jobs").classList.toggle("old", live.jobs !== undefined && live.jobsDoubt !== "");
     this.jobs.show(jobRows(live, words.length > 0), words, live.jobs || live.jobsDoubt ? aboutJobs(live) : pending);
 
@@ -134,10 +150,18 @@ export class Overview {
     const missing = live.view ? unknown || unlisted : pending;
     this.leaders.show(leaderRows(live), words, missing, live.lock);
     this.locks.show(lockRows(live, words.length > 0), words, missing, live.lock);
+    showLookup(this.typedName, live);
 
     const alone = live.status?.links.length && live.status.links.every((l: Link): boolean => !l.up);
     this.peers.show(peerRows(live), words, alone ? "This peer reaches no other peer. It may be cut off while the others go on." : "");
   }
+}
+
+// showLookup leads to the panel of a lock that has no row, because it is not in use or not listed.
+function showLookup(name: string, live: Live): void {
+  const hidden = name === "" || live.locks.some((l: Lock): boolean => l.name === name);
+  const button = h("button", { type: "button", "data-lock": name }, "Look up the lock ", h("b", {}, name));
+  patch(get("#lookup"), h("p", { id: "lookup", hidden }, ...(hidden ? [] : [button])));
 }
 
 // aboutJobs says why the list of jobs cannot be trusted, or returns "".

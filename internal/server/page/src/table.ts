@@ -13,14 +13,19 @@ export interface Row {
 
 const few = 12; // A table shows so many rows until somebody wants all.
 
-// wordsOf splits a filter. An accent is the same whether it is typed with its letter or after it.
+// fold drops case and accents.
+function fold(text: string): string {
+  return text.normalize("NFD").replace(/[\u0300-\u036f]/g, "").normalize().toLowerCase();
+}
+
+// wordsOf splits a filter. An exit code counts as one word, whose final space keeps it from matching a longer number.
 export function wordsOf(filter: string): string[] {
-  return filter.normalize().toLowerCase().split(/\s+/).filter(Boolean);
+  return `${fold(filter)} `.match(/exit code \d+ |\S+/g) ?? [];
 }
 
 // matches reports whether a row has all words of a filter.
 export function matches(row: Pick<Row, "name" | "words">, filter: string[]): boolean {
-  const text = filter.length > 0 ? `${row.name} ${row.words}`.normalize().toLowerCase() : "";
+  const text = filter.length > 0 ? fold(`${row.name} ${row.words} `) : "";
   return filter.every((word: string): boolean => text.includes(word));
 }
 
@@ -49,10 +54,11 @@ export class Table {
     get(`#${id}`).append(this.note, this.more);
   }
 
-  // show lists the rows that have all words of the filter. Missing says why rows may be missing. A shortened
-  // table keeps the chosen row, and the one that has the focus.
+  // show lists the rows that have all words of the filter, first the one with just that name. Missing says why
+  // rows may be missing. A shortened table keeps the chosen row, and the one that has the focus.
   show(rows: Row[], filter: string[], missing: string, chosen?: string): void {
-    const matching = rows.filter((r: Row): boolean => matches(r, filter));
+    const isNamed = (r: Row): boolean => filter.length > 0 && fold(r.name) === filter.join(" ");
+    const matching = rows.filter((r: Row): boolean => matches(r, filter)).sort((a: Row, b: Row): number => Number(isNamed(b)) - Number(isNamed(a)));
     const hasFocus = (r: Row): boolean => ["row", "below"].some((kind: string): boolean => this.shown.get(`${kind} ${r.name}`)?.contains(document.activeElement) === true);
     this.draw(matching.filter((r: Row, i: number): boolean => this.all || i < few || r.name === chosen || hasFocus(r)));
     this.total.textContent = missing && rows.length === 0 ? "" : filter.length > 0 ? `${matching.length} of ${rows.length}` : String(rows.length);

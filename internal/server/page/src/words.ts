@@ -51,6 +51,12 @@ export function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
+// sentence gives a text a full stop and, unless it begins with one of some names, a capital. An empty text stays empty.
+export function sentence(text: string, names: string[]): string {
+  const beginsWith = (name: string): boolean => text.startsWith(name) && !/\p{L}/u.test(text.charAt(name.length));
+  return text && (names.some(beginsWith) ? text : capital(text)).replace(/\.?$/, ".");
+}
+
 // runTime writes how long a run took, with two units at most.
 export function runTime(nanoseconds: number): string {
   const ms = Math.round(nanoseconds / 1e6);

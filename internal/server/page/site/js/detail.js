@@ -1,14 +1,14 @@
 import { get, h, patch } from "./dom.js";
 import { recentHolds } from "./holds.js";
 import { noteLine, share, who } from "./rows.js";
-import { capital, duration } from "./words.js";
+import { duration, sentence } from "./words.js";
 const listed = 20;
 export function showLock(live, closable) {
     const lock = live.chosen;
     const waiters = lock?.waiters.slice(0, listed) ?? [];
     const more = lock ? lock.waiters.length + lock.more - waiters.length : 0;
     const hidden = live.job ? !lock : !live.lock;
-    patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", tabindex: -1, hidden }, h("div", { class: "title" }, h("h2", {}, `Lock ${live.lock}`), h("button", { type: "button", class: "close", hidden: !closable }, "Close")), h("div", { id: "why" }, ...sentences(live, lock).map((text) => h("p", {}, `${capital(text)}.`)), ...noteLine(lock?.holder)), h("p", { class: "note", hidden: waiters.length === 0 }, "Waiting, in this order as far as is known:"), h("ol", {}, ...waiters.map((w) => waiterLine(w, live))), h("p", { class: "note", hidden: more === 0 }, `and ${more} more`), h("div", { id: "holds" }, ...(live.job ? [] : recentHolds(live)))));
+    patch(get("#lock"), h("section", { id: "lock", class: "listing", "aria-label": "The chosen lock", tabindex: -1, hidden }, h("div", { class: "title" }, h("h2", {}, `Lock ${live.lock}`), h("button", { type: "button", class: "close", hidden: !closable }, "Close")), h("div", { id: "why" }, ...sentences(live, lock).map((text) => h("p", {}, sentence(text, live.peerNames))), ...noteLine(lock?.holder)), h("p", { class: "note", hidden: waiters.length === 0 }, "Waiting, in this order as far as is known:"), h("ol", {}, ...waiters.map((w) => waiterLine(w, live))), h("p", { class: "note", hidden: more === 0 }, `and ${more} more`), h("div", { id: "holds" }, ...(live.job ? [] : recentHolds(live)))));
 }
 function sentences(live, lock) {
     const why = live.explain(live.lock);

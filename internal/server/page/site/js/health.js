@@ -1,16 +1,15 @@
 import { get, h, patch } from "./dom.js";
 import { jobAddress } from "./live.js";
 import { peerChips } from "./peers.js";
-import { capital, count, datesIn, list } from "./words.js";
+import { count, datesIn, list, sentence } from "./words.js";
 const linked = 10;
 const localDate = datesIn();
 export function showHealth(live) {
     const [worst, ...others] = findings(live);
-    const [headline, ...more] = worst.text.split(/(?<=\.) (?=[A-Z])/);
     const status = live.outage ? undefined : live.status;
-    const summary = status?.health.ready ? `Locks can be acquired at ${status.name}: ${status.summary}.` : `${capital(status?.summary ?? "")}.`;
-    patch(get("#health"), h("section", { id: "health", class: worst.tone, role: "status" }, h("h2", {}, headline), h("p", { hidden: more.length === 0 }, more.join(" ")), h("ul", {}, ...others.map((f) => h("li", {}, f.text)), ...otherJobs(live)), h("p", { class: "cluster", hidden: !status }, ...peerChips(live), h("span", { class: "dim" }, summary))));
-    const title = [live.job, headline.replace(/\.$/, ""), "Conch"].filter(Boolean).join(" · ");
+    const summary = status?.health.ready ? `Locks can be acquired at ${status.name}: ${status.summary}.` : sentence(status?.summary ?? "", live.peerNames);
+    patch(get("#health"), h("section", { id: "health", class: worst.tone, role: "status" }, h("h2", {}, worst.text), h("p", { hidden: !worst.detail }, worst.detail ?? ""), h("ul", {}, ...others.map((f) => h("li", {}, [f.text, f.detail].filter(Boolean).join(" "))), ...otherJobs(live)), h("p", { class: "cluster", hidden: !status }, ...peerChips(live), h("span", { class: "dim" }, summary))));
+    const title = [live.job, worst.text.replace(/\.$/, ""), "Conch"].filter(Boolean).join(" · ");
     if (document.title !== title) {
         document.title = title;
     }
@@ -19,7 +18,9 @@ function findings(live) {
     const rate = (tone, ...texts) => texts.filter(Boolean).map((text) => ({ tone, text }));
     if (live.outage) {
         const { text, harmless, since } = live.outage;
-        return rate(harmless ? "warn" : "bad", text, live.view ? `What follows is the last known state, from ${localDate(new Date(since).toISOString())}.` : "");
+        const [headline, ...more] = text.split(". ");
+        const age = live.view ? `What follows is the last known state, from ${localDate(new Date(since).toISOString())}.` : "";
+        return [{ tone: harmless ? "warn" : "bad", text: sentence(headline, []), detail: more.join(". ") }, ...rate("plain", age)];
     }
     const jobs = live.jobs?.jobs ?? [];
     const inState = (state) => jobs.filter((j) => j.state === state);
@@ -27,12 +28,14 @@ function findings(live) {
     const forgotten = inState("paused").filter((j) => j.pause?.overlong === true && !j.crontab?.retired);
     const counted = new Set([...hung, ...failed, ...overdue, ...forgotten].map((j) => j.name));
     const uncounted = (live.findings ?? []).filter((f) => !counted.has(f.job ?? ""));
-    const found = (tone) => uncounted.filter((f) => f.tone === tone).map(sentence);
+    const found = (tone) => uncounted.filter((f) => f.tone === tone).map((f) => inSentences(f, live));
     const problems = [
-        ...rate("bad", ...found("bad"), aboutJobs([hung, "hangs", "hang"], [failed, "has failed", "have failed"], [overdue, "is overdue", "are overdue"])),
-        ...rate("warn", ...found("warn"), live.history.error && !live.history.value ? "The runs of this job are not known." : "", aboutJobs([inState("unknown"), "is in an unknown state", "are in an unknown state"]), aboutJobs([forgotten, "has been paused for over a week", "have been paused for over a week"])),
+        ...found("bad"),
+        ...rate("bad", aboutJobs([hung, "hangs", "hang"], [failed, "has failed", "have failed"], [overdue, "is overdue", "are overdue"])),
+        ...found("warn"),
+        ...rate("warn", live.history.error && !live.history.value ? "The runs of this job are not known." : "", aboutJobs([inState("unknown"), "is in an unknown state", "are in an unknown state"]), aboutJobs([forgotten, "has been paused for over a week", "have been paused for over a week"])),
     ];
-    const doubts = rate("plain", ...found("plain"));
+    const doubts = found("plain");
     if (problems.length > 0) {
         return [...problems, ...doubts];
     }
@@ -41,8 +44,9 @@ function findings(live) {
     }
     return doubts.length > 0 ? [...rate("plain", "No problem is known."), ...doubts] : rate("good", "All is well.");
 }
-function sentence({ text, job }) {
-    return (job ? text : capital(text)).replace(/\.?$/, ".");
+function inSentences({ tone, text, detail = "", job }, live) {
+    const names = job ? [job, ...live.peerNames] : live.peerNames;
+    return { tone, text: sentence(text, names), detail: sentence(detail, names) };
 }
 function otherJobs(live) {
     const names = (live.findings ?? []).flatMap(({ job }) => (job && job !== live.job ? [job] : []));

@@ -1,6 +1,6 @@
 import { h } from "./dom.js";
 import { badge } from "./rows.js";
-import { capital, count, datesIn, list, runTime } from "./words.js";
+import { count, datesIn, list, runTime, sentence } from "./words.js";
 const tones = { held: "busy", released: "good", lost: "bad", forced: "warn", unknown: "plain" };
 const date = datesIn();
 export function recentHolds({ holds: { value, error }, outage, lock }) {
@@ -32,5 +32,5 @@ function holdLine(hold) {
 }
 function gapSentence({ peers, from, to, reason }) {
     const when = from && to ? ` from ${date(from)} to ${date(to)}` : from ? ` since ${date(from)}` : to ? ` before ${date(to)}` : "";
-    return `Holds through ${list(peers)}${when} may be missing. ${capital(reason)}.`;
+    return `Holds through ${list(peers)}${when} may be missing. ${sentence(reason, peers)}`;
 }

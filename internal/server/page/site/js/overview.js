@@ -24,6 +24,11 @@ export class Overview {
     position = 0;
     constructor() {
         this.filter.addEventListener("input", () => this.filterChanged());
+        this.filter.addEventListener("keydown", (e) => {
+            if (e.key === "Enter" && !e.isComposing && this.typedName) {
+                this.openLock(this.typedName);
+            }
+        });
         get("#overview").addEventListener("click", (e) => this.click(e.target));
         addEventListener("keydown", (e) => {
             if (e.key === "Escape") {
@@ -41,6 +46,7 @@ export class Overview {
         this.update();
         if (live.job && live.job !== before) {
             scrollTo(0, 0);
+            get("#job").focus({ preventScroll: true });
         }
         else if (before && !live.job) {
             scrollTo(0, this.position);
@@ -67,9 +73,15 @@ export class Overview {
             this.filterChanged();
         }
         else if (lock !== undefined) {
-            this.live?.choose(lock);
-            get("#lock").focus({ preventScroll: true });
+            this.openLock(lock);
         }
+    }
+    get typedName() {
+        return /(^|\s)is:/.test(this.filter.value) ? "" : this.filter.value.trim().normalize();
+    }
+    openLock(lock) {
+        this.live?.choose(lock);
+        get("#lock").focus({ preventScroll: true });
     }
     filterChanged() {
         const live = this.live;
@@ -110,7 +122,8 @@ export class Overview {
         const words = wordsOf(this.filter.value);
         const pending = live.outage ? "Not known." : "Loading";
         patch(get("#states"), h("p", { id: "states" }, ...stateFilters(live.jobs?.jobs ?? [], words, live)));
-        patch(get("#crontabs"), h("div", { id: "crontabs", class: "dim" }, ...(live.jobs?.crontabs ?? []).map((text) => h("p", {}, text))));
+        const crontabs = (live.jobs?.crontabs ?? []).filter((text) => matches({ name: text, words: "" }, words));
+        patch(get("#crontabs"), h("div", { id: "crontabs", class: "dim" }, ...crontabs.map((text) => h("p", {}, text))));
         get("#jobs").classList.toggle("old", live.jobs !== undefined && live.jobsDoubt !== "");
         this.jobs.show(jobRows(live, words.length > 0), words, live.jobs || live.jobsDoubt ? aboutJobs(live) : pending);
         const unlisted = live.view?.more ? `At least ${count(live.view.more, "more lock is", "more locks are")} in use, and not listed.` : "";
@@ -118,9 +131,15 @@ export class Overview {
         const missing = live.view ? unknown || unlisted : pending;
         this.leaders.show(leaderRows(live), words, missing, live.lock);
         this.locks.show(lockRows(live, words.length > 0), words, missing, live.lock);
+        showLookup(this.typedName, live);
         const alone = live.status?.links.length && live.status.links.every((l) => !l.up);
         this.peers.show(peerRows(live), words, alone ? "This peer reaches no other peer. It may be cut off while the others go on." : "");
     }
+}
+function showLookup(name, live) {
+    const hidden = name === "" || live.locks.some((l) => l.name === name);
+    const button = h("button", { type: "button", "data-lock": name }, "Look up the lock ", h("b", {}, name));
+    patch(get("#lookup"), h("p", { id: "lookup", hidden }, ...(hidden ? [] : [button])));
 }
 function aboutJobs({ jobs, jobsDoubt, view }) {
     if (jobs && jobsDoubt) {

@@ -1,10 +1,13 @@
 import { get, h, patch } from "./dom.js";
 const few = 12;
+function fold(text) {
+    return text.normalize("NFD").replace(/[\u0300-\u036f]/g, "").normalize().toLowerCase();
+}
 export function wordsOf(filter) {
-    return filter.normalize().toLowerCase().split(/\s+/).filter(Boolean);
+    return `${fold(filter)} `.match(/exit code \d+ |\S+/g) ?? [];
 }
 export function matches(row, filter) {
-    const text = filter.length > 0 ? `${row.name} ${row.words}`.normalize().toLowerCase() : "";
+    const text = filter.length > 0 ? fold(`${row.name} ${row.words} `) : "";
     return filter.every((word) => text.includes(word));
 }
 export class Table {
@@ -32,7 +35,8 @@ export class Table {
         get(`#${id}`).append(this.note, this.more);
     }
     show(rows, filter, missing, chosen) {
-        const matching = rows.filter((r) => matches(r, filter));
+        const isNamed = (r) => filter.length > 0 && fold(r.name) === filter.join(" ");
+        const matching = rows.filter((r) => matches(r, filter)).sort((a, b) => Number(isNamed(b)) - Number(isNamed(a)));
         const hasFocus = (r) => ["row", "below"].some((kind) => this.shown.get(`${kind} ${r.name}`)?.contains(document.activeElement) === true);
         this.draw(matching.filter((r, i) => this.all || i < few || r.name === chosen || hasFocus(r)));
         this.total.textContent = missing && rows.length === 0 ? "" : filter.length > 0 ? `${matching.length} of ${rows.length}` : String(rows.length);

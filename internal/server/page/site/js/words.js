@@ -35,6 +35,10 @@ export function duration(seconds) {
 export function capital(text) {
     return text.charAt(0).toUpperCase() + text.slice(1);
 }
+export function sentence(text, names) {
+    const beginsWith = (name) => text.startsWith(name) && !/\p{L}/u.test(text.charAt(name.length));
+    return text && (names.some(beginsWith) ? text : capital(text)).replace(/\.?$/, ".");
+}
 export function runTime(nanoseconds) {
     const ms = Math.round(nanoseconds / 1e6);
     if (ms < 10_000) {
