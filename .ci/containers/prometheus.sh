@@ -1,4 +1,4 @@
-# A live Prometheus scrapes an encrypted cluster as docs/metrics.md says. After each fault, exactly the
+# A live Prometheus scrapes an encrypted cluster as docs/reference/metrics.md says. After each fault, exactly the
 # right alerts have to fire, and they have to clear after the repair. The rules' minutes become seconds.
 source "$root/.ci/containers/lib.sh"
 declare -A pid

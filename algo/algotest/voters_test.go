@@ -26,7 +26,7 @@ func settled(what string) string { return change(what) + "run 13s;" }
 // keepsHold runs for some time, during which no hold may be lost.
 func keepsHold(d string) string { return "run " + d + "; - loses;" }
 
-// votersScripts are like scripts, and show the rules of docs/algorithms/voters.md at work.
+// votersScripts are like scripts, and show the rules of docs/internals/voters.md at work.
 var votersScripts = map[string]string{
 	"V1 one hold outlasts all voters": "voters a b c; peers a b c d e f g; run; request g; run; write g; run;" +
 		change("vote d") + keepsHold("13s") + change("vote e 48s") + keepsHold("13s") + change("vote f") + keepsHold("49s") +

@@ -5,7 +5,7 @@
 // each other the latest version that they know, so one that has missed several needs only that.
 //
 // A Machine is pure, like those of package algo, and knows nothing of locks. The algorithm only
-// adopts what it decides. docs/algorithms/voters.md has the rules that comments cite.
+// adopts what it decides. docs/internals/voters.md has the rules that comments cite.
 package membership
 
 import (

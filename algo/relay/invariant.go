@@ -15,7 +15,7 @@ import (
 type Seen = algo.Seen
 
 // CheckTogether is an algo.Invariant. It checks the inductive invariants of the proof
-// (directory proof, and section 7 of docs/algorithms/relay.md) on the real state of all
+// (directory proof, and section 7 of docs/internals/relay.md) on the real state of all
 // peers and the messages in flight. One of them breaks as soon as a promise does, which is
 // long before two holders meet.
 func CheckTogether(peers []Seen, messages []algo.InFlight) error {

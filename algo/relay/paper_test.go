@@ -11,7 +11,7 @@ import (
 )
 
 // What relay claims to cost is the table at the head of its specification
-// (docs/algorithms/relay.md). Every row is counted here, on the code that runs,
+// (docs/internals/relay.md). Every row is counted here, on the code that runs,
 // for clusters of several sizes. Every message takes one delay, T. Upkeep keeps a
 // lease or a request alive, or ends one; it depends on time and not on entries, so
 // it is counted apart.

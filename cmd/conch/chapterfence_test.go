@@ -8,7 +8,7 @@ import (
 	"github.com/conchlock/conch/cmd/conch/exit"
 )
 
-// The picture in docs/fence/README.md is drawn from the traces beside it, which
+// The picture in docs/fence.md is drawn from the traces beside it, which
 // go test ./internal/systest/pause -rewrite makes anew. That run was sound.
 func TestChaptersFence(t *testing.T) {
 	t.Parallel()

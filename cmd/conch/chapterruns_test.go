@@ -21,10 +21,13 @@ import (
 // the picture of it.
 const chapterRuns = chapters + "/runs"
 
-// readChapter returns the text of an algorithm's chapter.
+// readChapter returns the text of an algorithm's chapter. That of relay is a part of the design.
 func readChapter(t *testing.T, name string) (path, text string) {
 	t.Helper()
 	path = filepath.Join(chapters, name+".md")
+	if name == "relay" {
+		path = "../../docs/internals/relay.md"
+	}
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -66,11 +69,8 @@ func firstDifference(a, b string) (string, string) {
 // were sound, and nothing else lies about.
 func TestChaptersRuns(t *testing.T) {
 	t.Parallel()
-	made, err := os.ReadFile(filepath.Join(chapterRuns, "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := []string{"README.md"}
+	first, made := readChapter(t, firstChapter)
+	var want []string
 	for _, name := range roster.Names() {
 		want = append(want, name, name+".svg")
 		dir := filepath.Join(chapterRuns, name)
@@ -88,15 +88,15 @@ func TestChaptersRuns(t *testing.T) {
 		}
 		keep(t, filepath.Join(chapterRuns, name+".svg"), string(got))
 		path, text := readChapter(t, name)
-		if !regexp.MustCompile(`\n!\[[^\]]{80,}\]\(runs/` + name + `\.svg\)\n`).MatchString(text) {
+		if !regexp.MustCompile(`\n!\[[^\]]{80,}\]\((\.\./algorithms/)?runs/` + name + `\.svg\)\n`).MatchString(text) {
 			t.Errorf("%s does not show runs/%s.svg with a text for who cannot see it", path, name)
 		}
 		peers, err := filepath.Glob(filepath.Join(dir, "*"+trace.Suffix))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if line := fmt.Sprintf("| [%s](%[1]s) | `go run ./cmd/conch demo --algorithm %[1]s --peers %d --entries 1 ", name, len(peers)); !strings.Contains(string(made), line) {
-			t.Errorf("runs/README.md has no line %s", line)
+		if line := fmt.Sprintf("| [%s](runs/%[1]s) | `go run ./cmd/conch demo --algorithm %[1]s --peers %d --entries 1 ", name, len(peers)); !strings.Contains(made, line) {
+			t.Errorf("%s has no line %s", first, line)
 		}
 	}
 	files, err := os.ReadDir(chapterRuns)

@@ -110,7 +110,7 @@ func newShell(t *testing.T, env ...string) func(command string) string {
 	}
 }
 
-// The calls with curl in docs/internals/protocol.md and in testdata print what these pages say.
+// The calls with curl in docs/service.md and in testdata print what these pages say.
 func TestChaptersService(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -124,7 +124,7 @@ func TestChaptersService(t *testing.T) {
 	conchtest.Start(t, "unix:"+socket, "init", "--local", "--dir", dir)
 	conchtest.Wait(t, "the peer", func() bool { return conchtest.Start(t, "unix:"+socket, "status").Wait() == exit.OK })
 	shell := newShell(t, "SOCKET="+socket)
-	keepConsoles(t, "../../docs/internals/protocol.md", 1, shell)
+	keepConsoles(t, "../../docs/service.md", 1, shell)
 	for page, least := range map[string]int{"testdata/session.md": 3, "testdata/service.md": 7} {
 		_, addr := conchtest.Alone(t)
 		keepConsoles(t, page, least, newShell(t, "SOCKET="+strings.TrimPrefix(addr, "unix:")))
@@ -165,7 +165,7 @@ func keepConsoles(t *testing.T, page string, least int, shell func(string) strin
 	keep(t, page, got)
 }
 
-// Commands in docs/repair/jobs.md, too.
+// Commands in docs/repair/jobs-and-locks.md, too.
 func TestChaptersSeeing(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -175,10 +175,10 @@ func TestChaptersSeeing(t *testing.T) {
 	addr := "unix:" + filepath.Join(dir, "conch.sock")
 	conchtest.Start(t, addr, "init", "--local", "--name", "web1", "--dir", dir)
 	conchtest.Wait(t, "the peer", func() bool { return conchtest.Start(t, addr, "status").Wait() == exit.OK })
-	keepConsoles(t, "../../docs/repair/jobs.md", 3, shellWithConch(t, "CONCH_ADDR="+addr))
+	keepConsoles(t, "../../docs/repair/jobs-and-locks.md", 3, shellWithConch(t, "CONCH_ADDR="+addr))
 }
 
-// And in docs/jobs.md, docs/reference/schedules.md and docs/leaders.md.
+// And in docs/jobs.md, docs/schedulers.md and docs/leaders.md.
 func TestChaptersJobs(t *testing.T) {
 	if !*rewrite {
 		longtest.Skip(t)
@@ -187,7 +187,7 @@ func TestChaptersJobs(t *testing.T) {
 	shell := shellAtB(t)
 	shell("cd ../..")
 	keepConsoles(t, "../../docs/jobs.md", 2, shell)
-	keepConsoles(t, "../../docs/reference/schedules.md", 2, shell)
+	keepConsoles(t, "../../docs/schedulers.md", 2, shell)
 	keepConsoles(t, "../../docs/leaders.md", 1, shell)
 }
 

@@ -21,7 +21,7 @@ import (
 
 var curlRecipe = regexp.MustCompile("(?s)<!-- recipe curl holder -->\n```bash\n(.*?)```\n")
 
-// curlSetup is a peer with the default settings, and the script of docs/internals/protocol.md.
+// curlSetup is a peer with the default settings, and the script of docs/service.md.
 type curlSetup struct {
 	t              *testing.T
 	peer           *child.Process
@@ -35,13 +35,13 @@ func newCurlSetup(t *testing.T) *curlSetup {
 			t.Skip(err)
 		}
 	}
-	page, err := os.ReadFile("../../docs/internals/protocol.md")
+	page, err := os.ReadFile("../../docs/service.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	recipe := curlRecipe.FindSubmatch(page)
 	if recipe == nil {
-		t.Fatal("docs/internals/protocol.md has no holder with curl")
+		t.Fatal("docs/service.md has no holder with curl")
 	}
 
 	dir := system.ShortDir(t)

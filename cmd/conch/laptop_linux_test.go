@@ -62,10 +62,10 @@ func TestLaptopGetsTheMessageOfTheREADME(t *testing.T) {
 	showsRuns(t, m)
 }
 
-// showsRuns wants the failure of the README's job, with --keep-output, to be listed as docs/reference/jobs.md shows it.
+// showsRuns wants the failure of the README's job, with --keep-output, to be listed as docs/reference/job-rules.md shows it.
 func showsRuns(t *testing.T, m *machine) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/reference/jobs.md")
+	page, err := os.ReadFile("../../docs/reference/job-rules.md")
 	shown := regexp.MustCompile(`\$ (conch jobs \S+ --runs)\n([^…]+)…`).FindStringSubmatch(string(page))
 	if shown == nil {
 		t.Fatalf("the page does not list a job's runs: %v", err)

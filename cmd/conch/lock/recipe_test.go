@@ -77,7 +77,7 @@ func TestRecipesDoNotRepeatAFailedRun(t *testing.T) {
 // The job that must not miss a day is tried again by the same start, and by that of the next hour.
 func TestHourlyStartsMakeUpForFailures(t *testing.T) {
 	t.Parallel()
-	args := append([]string{"report"}, recipeFlags(t, "docs/reference/schedules.md", hourlyLine)...)
+	args := append([]string{"report"}, recipeFlags(t, "docs/schedulers.md", hourlyLine)...)
 	synctest.Test(t, func(t *testing.T) {
 		longTTL := func(c *conch.Config) { c.TTL = time.Minute } // It makes idle hours cheap.
 		c, runs := holdkind.Lease.Cluster(t, 1, longTTL), 0
@@ -97,7 +97,7 @@ func TestHourlyStartsMakeUpForFailures(t *testing.T) {
 func TestHourlyStartsRunOnceADay(t *testing.T) {
 	longtest.Skip(t)
 	t.Parallel()
-	flags := recipeFlags(t, "docs/reference/schedules.md", hourlyLine)
+	flags := recipeFlags(t, "docs/schedulers.md", hourlyLine)
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 )
 
 // This file tells the cause of a failure from the rest of a program's output. Its patterns describe what many
-// programs print, and none is for a single message. docs/reference/jobs.md lists them for users.
+// programs print, and none is for a single message. docs/reference/job-rules.md lists them for users.
 
 // anyOf compiles its patterns at their first use, because most processes never see a failure.
 func anyOf(patterns ...string) func() *regexp.Regexp {

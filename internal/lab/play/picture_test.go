@@ -114,7 +114,7 @@ func TestWaiterWithoutMajority(t *testing.T) {
 
 // The first exercise has a run in which c enters first, although b asks before the request of c reaches it.
 func TestExerciseOnTheOldestRequest(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/play/README.md")
+	manual, err := os.ReadFile("../../../docs/study.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // program is a holder that has asked for a ticket, and can take its hold from peer to peer
-// (see algo.Carrier). It keeps rule 48 of docs/algorithms/relay.md. Its calls can be late.
+// (see algo.Carrier). It keeps rule 48 of docs/internals/relay.md. Its calls can be late.
 // Answers reach it at once, which lets it believe for as long as it possibly could.
 type program struct {
 	ticket  algo.Ticket // of its latest move; the Key is its number in the network

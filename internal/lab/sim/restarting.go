@@ -11,7 +11,7 @@ import (
 
 // Restarting returns a run whose only faults are stops in good order. The peers stop one at a time, and
 // each as soon as the last one has its links again. In such a run nobody may wait for a lease (rule 54
-// of docs/algorithms/relay.md), and no hold with a ticket may be lost.
+// of docs/internals/relay.md), and no hold with a ticket may be lost.
 func (t Timed) Restarting() Timed {
 	rng := rand.New(rand.NewPCG(t.Seed, 8))
 	t.Voters = 3 + 2*(rng.IntN(4)/3)

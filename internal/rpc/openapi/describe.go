@@ -17,7 +17,7 @@ info:
   version: v1
   description: |
     What a running peer (conch peer) offers to the programs on its machine, as JSON over
-    HTTP. The same calls are there as gRPC. docs/internals/protocol.md tells how they go together.
+    HTTP. The same calls are there as gRPC. docs/service.md tells how they go together.
     Calls that last, those named Watch, are not described here: they are streams.
 servers:
   - url: http://localhost
@@ -27,7 +27,7 @@ servers:
 // tail is how a call fails.
 const tail = `    Error:
       type: object
-      description: Why a call failed. docs/internals/protocol.md tells what then certainly did or did not happen.
+      description: Why a call failed. docs/service.md tells what then certainly did or did not happen.
       required: [code]
       properties:
         code:

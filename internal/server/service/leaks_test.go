@@ -20,7 +20,7 @@ import (
 	"github.com/conchlock/conch/internal/virtual"
 )
 
-// leak is a cluster at work, whose operator follows a row of the table in docs/repair/cluster.md.
+// leak is a cluster at work, whose operator follows a row of the table in docs/repair/peers.md.
 type leak struct {
 	*pinned
 	operator     *conch.Peer
@@ -136,9 +136,9 @@ func leakedDisk(l *leak) {
 	l.want(l.joins("c", sure(l.operator.Invite(t.Context(), conch.Invite{}, tester()))(t)), "the machine can join again")
 }
 
-// leakTable returns the rows of the table in docs/repair/cluster.md, without its head.
+// leakTable returns the rows of the table in docs/repair/peers.md, without its head.
 func leakTable(t *testing.T) []string {
-	_, section, _ := strings.Cut(string(sure(os.ReadFile("../../../docs/repair/cluster.md"))(t)), "## When a secret leaks")
+	_, section, _ := strings.Cut(string(sure(os.ReadFile("../../../docs/repair/peers.md"))(t)), "## When a secret leaks")
 	section, _, _ = strings.Cut(section, "\n## ")
 	rows := regexp.MustCompile(`(?m)^\|.*`).FindAllString(section, -1)
 	return rows[min(2, len(rows)):]

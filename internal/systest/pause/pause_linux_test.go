@@ -19,7 +19,7 @@ import (
 	"github.com/conchlock/conch/internal/trace"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the story in docs/fence/README.md and the traces in docs/fence anew")
+var rewrite = flag.Bool("rewrite", false, "write the story in docs/fence.md and the traces in docs/fence anew")
 
 // act is the story as it was told, once without the fence or once with it.
 type act struct {
@@ -112,7 +112,7 @@ func cluster(t *testing.T, traces string, fenced bool) []task {
 	return tasks
 }
 
-// TestPause plays both acts, and compares with what docs/fence/README.md shows.
+// TestPause plays both acts, and compares with what docs/fence.md shows.
 func TestPause(t *testing.T) {
 	longtest.Skip(t)
 	const ask = "it is the account of a lost update: %s"
@@ -145,16 +145,16 @@ func TestPause(t *testing.T) {
 	compare(t, with, got)
 }
 
-// What docs/fence/README.md shows of the story.
+// What docs/fence.md shows of the story.
 var shown = regexp.MustCompile("(?s)<!-- the pause -->\n```\n(.*?)```\n")
 
 // number is what differs from run to run: tokens.
 var number = regexp.MustCompile(`\b(token|as) [0-9]+\b`)
 
-// compare compares the story with the one in docs/fence/README.md, or puts it there,
+// compare compares the story with the one in docs/fence.md, or puts it there,
 // with the traces of the second act beside it.
 func compare(t *testing.T, second *act, got string) {
-	const page = "../../../docs/fence/README.md"
+	const page = "../../../docs/fence.md"
 	runs := t.TempDir()
 	if *rewrite {
 		runs = "../../../docs/fence/pause"

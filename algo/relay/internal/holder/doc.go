@@ -55,5 +55,5 @@
 //
 // A holder reads only a memo that is confirmed, so no later holder reads an older one.
 //
-// The rules are numbered as in docs/algorithms/relay.md, and V1 and so on as in voters.md.
+// The rules are numbered as in docs/internals/relay.md, and V1 and so on as in voters.md.
 package holder

@@ -42,5 +42,5 @@
 // A voter says that it has a memo only when that is on disk. The memo of a lock is only replaced
 // by one with a higher number, and only an empty one is erased.
 //
-// The rules are numbered as in docs/algorithms/relay.md, and V1 and so on as in voters.md.
+// The rules are numbered as in docs/internals/relay.md, and V1 and so on as in voters.md.
 package voter

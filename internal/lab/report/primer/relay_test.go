@@ -24,8 +24,8 @@ func TestRulesLeadToTheCode(t *testing.T) {
 		want = append(want, fmt.Sprintf("%c %s %s", 'A'+i, rule.Name, p.Functions[i]))
 	}
 	for guide, row := range map[string]string{
-		"algo/relay/relay.go":      `(?m)^//\t([A-Z])  (.+?)  +(\S+) +(\S+\.go)`,
-		"docs/algorithms/relay.md": "(?m)^\\| ([A-Z])\\. (.+?) \\| `(\\S+)` \\| \\S+algo/relay/(\\S+\\.go)",
+		"algo/relay/relay.go":     `(?m)^//\t([A-Z])  (.+?)  +(\S+) +(\S+\.go)`,
+		"docs/internals/relay.md": "(?m)^\\| ([A-Z])\\. (.+?) \\| `(\\S+)` \\| \\S+algo/relay/(\\S+\\.go)",
 	} {
 		var got []string
 		for _, m := range regexp.MustCompile(row).FindAllStringSubmatch(read(guide), -1) {
