@@ -3,10 +3,10 @@ package conch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/conchlock/conch/internal/hold/locker"
+	"github.com/conchlock/conch/internal/hold/option"
 )
 
 // WithWait makes a call give up with ErrNotAcquired if it does not have the lock after a time. Unlike a
@@ -20,13 +20,7 @@ import (
 //
 // Lead, Reservation.Acquire and Reservation.TryAcquire refuse this option.
 func WithWait(limit time.Duration) Option {
-	return func(o *settings) { o.wait = &limit }
-}
-
-// waitSettings is what WithWait sets.
-type waitSettings struct {
-	wait      *time.Duration
-	waitSince time.Time // The time counts from then, or from the call if this is zero.
+	return func(o *settings) { o.Wait.Limit = &limit }
 }
 
 var (
@@ -35,39 +29,15 @@ var (
 	errWaitOfOwner = errors.New("WithWait does not apply to a reservation: give the context a deadline, and call Release after a failure")
 )
 
-func (w waitSettings) checkWait() error {
-	if w.wait != nil && *w.wait <= 0 {
-		return fmt.Errorf("WithWait needs a positive time, not %s: to get a lock only if it is free, use TryLock", *w.wait)
-	}
-	return nil
-}
-
-// startedAt returns the settings with a time that counts from now, unless it has begun earlier.
-func (w waitSettings) startedAt(now time.Time) waitSettings {
-	if w.waitSince.IsZero() {
-		w.waitSince = now
-	}
-	return w
-}
-
-// limitWait returns the context for the wait of a call.
-func (w waitSettings) limitWait(ctx context.Context) (context.Context, context.CancelFunc) {
-	if w.wait == nil {
-		return ctx, func() {}
-	}
-	end := w.startedAt(time.Now()).waitSince.Add(*w.wait)
-	return context.WithDeadlineCause(ctx, end, fmt.Errorf("%w within %s", ErrNotAcquired, *w.wait))
-}
-
 // shortestWait returns the one limit of a LockAll that begins now.
-func shortestWait(mutexes []*Mutex) (shortest waitSettings) {
+func shortestWait(mutexes []*Mutex) (shortest option.Wait) {
 	for _, m := range mutexes {
-		w := m.settings(nil).waitSettings
-		if w.wait == nil {
+		w := m.settings(nil).Wait
+		if w.Limit == nil {
 			continue
 		}
-		if shortest.wait == nil || *w.wait < *shortest.wait {
-			shortest = w.startedAt(time.Now())
+		if shortest.Limit == nil || *w.Limit < *shortest.Limit {
+			shortest = w.StartedAt(time.Now())
 		}
 	}
 	return shortest
@@ -76,7 +46,7 @@ func shortestWait(mutexes []*Mutex) (shortest waitSettings) {
 // limitTry returns the context of a try. The limit also covers a peer that does not answer, and the check
 // of a job's record.
 func (m *Mutex) limitTry(ctx context.Context, s *settings) (context.Context, context.CancelFunc) {
-	if !s.Try || s.reserves() { // Owners have a longer limit of their own.
+	if !s.Try || s.Reserves() { // Owners have a longer limit of their own.
 		return ctx, func() {}
 	}
 
@@ -85,7 +55,7 @@ func (m *Mutex) limitTry(ctx context.Context, s *settings) (context.Context, con
 	limit := locker.TryFor
 	if remote, ok := m.from.(locker.Remote); ok {
 		remote.AwaitFirstSession(ctx)
-		if s.isJob() {
+		if s.IsJob() {
 			limit *= 2
 		}
 	}

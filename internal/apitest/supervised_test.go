@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
-	"github.com/conchlock/conch/internal/sys/env"
+	"github.com/conchlock/conch/internal/hold/option"
 	"github.com/conchlock/conch/internal/testkit/holdkind"
 )
 
@@ -38,7 +38,7 @@ func TestHolderSaysWhetherItStops(t *testing.T) {
 				t.Fatal(err, unlocked)
 			}
 		}
-		run(true, conch.Once("1"), conch.WithProgram("backup"), env.Open(m).Supervised())
+		run(true, conch.Once("1"), conch.WithProgram("backup"), option.Supervised())
 		run(false, conch.Once("2"), conch.WithProgram("backup #12ab")) // A library's rerun inherits such a program.
 	})
 }
@@ -48,8 +48,8 @@ func TestHolderStillSaysWhetherItStopsAfterAMove(t *testing.T) {
 	holdkind.Virtual(t, func(t *testing.T, kind holdkind.Kind) {
 		c := kind.Cluster(t, 3)
 		remote := c.Client("a,b")
-		for lock, option := range map[string]conch.Option{"command": env.Open(new(conch.Mutex)).Supervised(), "program": conch.WithProgram("backup")} {
-			if _, err := kind.Mutex(t, remote, lock).Lock(t.Context(), conch.WithLabel("web1"), conch.Once("1"), option); err != nil {
+		for lock, starter := range map[string]conch.Option{"command": option.Supervised(), "program": conch.WithProgram("backup")} {
+			if _, err := kind.Mutex(t, remote, lock).Lock(t.Context(), conch.WithLabel("web1"), conch.Once("1"), starter); err != nil {
 				t.Fatal(err)
 			}
 		}

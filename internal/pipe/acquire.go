@@ -9,6 +9,7 @@ import (
 
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/internal/cmdjob"
+	"github.com/conchlock/conch/internal/hold/option"
 	"github.com/conchlock/conch/internal/jobs/period"
 )
 
@@ -164,7 +165,7 @@ func (r *acquireRequest) jobOptions(program string) ([]conch.Option, error) {
 		if err != nil {
 			return nil, fmt.Errorf("every %.40q: %w", *r.Every, err)
 		}
-		options = append(options, cmdjob.Following(periods))
+		options = append(options, option.Following(periods))
 	}
 
 	if r.Grace != nil {

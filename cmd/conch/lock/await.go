@@ -9,7 +9,7 @@ import (
 	"github.com/conchlock/conch"
 	"github.com/conchlock/conch/client"
 	"github.com/conchlock/conch/cmd/conch/exit"
-	"github.com/conchlock/conch/internal/cmdjob"
+	"github.com/conchlock/conch/internal/hold/option"
 )
 
 // timeLimit is the time that --wait or --try leaves for reaching a peer and getting the locks.
@@ -76,7 +76,7 @@ func tryToTake(ctx context.Context, first *conch.Mutex, others []*conch.Mutex) (
 func (l timeLimit) take(ctx context.Context, first *conch.Mutex, others []*conch.Mutex) (hold *held, err error) {
 	// A deadline of ctx could end the record of a job's start, and so use up an attempt.
 	if l.wait > 0 {
-		first = first.With(conch.WithWait(l.wait), cmdjob.WaitSince(l.began))
+		first = first.With(conch.WithWait(l.wait), option.WaitSince(l.began))
 	}
 
 	if len(others) == 0 {

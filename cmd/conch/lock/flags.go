@@ -10,7 +10,7 @@ import (
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/cmd/conch/exit"
 	"github.com/conchlock/conch/cmd/conch/settings"
-	"github.com/conchlock/conch/internal/cmdjob"
+	"github.com/conchlock/conch/internal/hold/option"
 	"github.com/conchlock/conch/internal/sys/label"
 	"github.com/conchlock/conch/internal/text/words"
 )
@@ -164,6 +164,6 @@ func (f *flags) checkWithCommand(cmd *cobra.Command, args []string) (request, []
 	}
 
 	// Conch starts the command, so it can also stop it.
-	r.options = append(r.options, cmdjob.Supervised())
+	r.options = append(r.options, option.Supervised())
 	return r, args[1:], nil
 }

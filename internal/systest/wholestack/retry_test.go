@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/conchlock/conch"
+	"github.com/conchlock/conch/internal/hold/option"
 	"github.com/conchlock/conch/internal/jobs/memo"
-	"github.com/conchlock/conch/internal/sys/env"
 	"github.com/conchlock/conch/internal/testkit/longtest"
 )
 
@@ -140,7 +140,7 @@ func (r retryRun) start(p *retryPeriod, name string, takes time.Duration, plain 
 		retry.Deadline = time.Now().Add(retryAfter * 3 / 2)
 	}
 	if !plain {
-		job = job.With(env.Open(job).Retrying(retry))
+		job = job.With(option.WithRetry(retry))
 	}
 	for {
 		before := r.holds.highest("report")
