@@ -58,7 +58,7 @@ func (r *acquireRequest) await(c *call, m *conch.Mutex) (*conch.Hold, error) {
 		return m.TryLock(c.ctx)
 	case r.Leader && r.Wait == nil:
 		warn := func(text string) { slog.Warn("conch: "+text, "lock", m.Name()) }
-		return cmdjob.AwaitRoom(c.ctx, warn, func() (*conch.Hold, error) { return m.Lock(c.ctx) })
+		return cmdjob.AwaitCapacity(c.ctx, warn, func() (*conch.Hold, error) { return m.Lock(c.ctx) })
 	}
 	return m.Lock(c.ctx)
 }

@@ -241,7 +241,7 @@ func (s *subprocess) record(stopped context.Context, c *contender, hold *held, r
 		return nil
 	}
 
-	ctx, cancel := backoff.Linger(hold.Hold.Context(), stopped, reservation.StopTime)
+	ctx, cancel := backoff.WithDelayedCancel(hold.Hold.Context(), stopped, reservation.StopTime)
 	defer cancel()
 	if r.Told || r.Lost {
 		defer time.AfterFunc(reservation.StopTime, cancel).Stop()
@@ -285,7 +285,7 @@ func (s *subprocess) flush(ctx context.Context, t teller, result command.Result)
 		stop()
 	}
 
-	limited, cancel := backoff.Linger(context.Background(), stopped, max(s.killAfter, stopTime))
+	limited, cancel := backoff.WithDelayedCancel(context.Background(), stopped, max(s.killAfter, stopTime))
 	defer cancel()
 	if err := result.Flush(limited); err != nil {
 		t.say(fmt.Sprintf("some of the command's output is lost: %v", err))

@@ -35,8 +35,8 @@ func Sleep(ctx context.Context, pause time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// Linger returns a context for last attempts. It ends with ctx, or some time after stopped has ended.
-func Linger(ctx, stopped context.Context, after time.Duration) (context.Context, context.CancelFunc) {
+// WithDelayedCancel returns a context for last attempts. It ends with ctx, or some time after stopped has ended.
+func WithDelayedCancel(ctx, stopped context.Context, after time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	forget := context.AfterFunc(stopped, func() {
 		if Sleep(ctx, after) {

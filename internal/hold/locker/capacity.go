@@ -10,10 +10,10 @@ import (
 	"github.com/conchlock/conch/internal/sys/backoff"
 )
 
-// AwaitRoom repeats a call for as long as it fails with fault.ErrTooMany, and warns of the first such
+// AwaitCapacity repeats a call for as long as it fails with fault.ErrTooMany, and warns of the first such
 // failure. It is for candidates for the lead, who have no caller that could try again. When ctx ends, the
 // call is made once more, so that it returns its own error for that.
-func AwaitRoom[T any](ctx context.Context, warn func(string), call func() (T, error)) (T, error) {
+func AwaitCapacity[T any](ctx context.Context, warn func(string), call func() (T, error)) (T, error) {
 	retry := backoff.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 	for first := true; ; first = false {
 		result, err := call()
