@@ -82,12 +82,14 @@ func checked(j *view.Job) (crontab string, isCheck bool) {
 	return crontab, ofCron && j.Name == cronname.Check(crontab)
 }
 
-// Idle reports whether a job is a line or the check of a crontab that certainly has no active machine.
-func (all Crontabs) Idle(j *view.Job) bool {
-	if crontab, isCheck := checked(j); isCheck && j.Crontab.Name == "" {
-		return all[crontab].Idle
+// ForPeople returns the job from which to make texts. It lacks Next if that run is in doubt for a reason that
+// Job.NextRun cannot see: the answer is stale, or the job is the check of a crontab without an active machine.
+func (all Crontabs) ForPeople(j view.Job, stale bool) *view.Job {
+	crontab, isCheck := checked(&j)
+	if stale || (isCheck && all[crontab].Idle) {
+		j.Next = time.Time{}
 	}
-	return j.Crontab.Idle
+	return &j
 }
 
 // Describe returns a line for each crontab that has a job in the list. It says where the crontab is active,

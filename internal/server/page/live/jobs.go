@@ -32,9 +32,7 @@ type Digest struct {
 
 // digest takes the job's runners, and whether too few voters have answered.
 func digest(j view.Job, crontabs runners.Crontabs, stale bool, may *rights.Rights, now time.Time) Digest {
-	if stale || crontabs.Idle(&j) { // Nothing is known to start the next run.
-		j.Next = time.Time{}
-	}
+	j = *crontabs.ForPeople(j, stale)
 	d := Digest{Advice: crontabs.Advice(&j, now), Next: j.NextRun(), NoRun: !j.HasRun()}
 	d.Steps = may.Advise(j.Name, d.Steps...)
 
