@@ -125,7 +125,7 @@ func (n *Node) steer(name string, w Demand) (told *lockview.HoldState, over <-ch
 	n.record(trace.Event{Kind: trace.Note, Lock: name, Token: w.Token, Reason: fmt.Sprintf("%s %s: %s", does, w.By, w.Reason)})
 	var cause error
 	if w.End {
-		cause = fmt.Errorf("%w: %w", fault.ErrRevoked, &forced{w.By, w.Reason})
+		cause = fault.Revoked(&forced{w.By, w.Reason})
 	}
 	h.Ask(w.By, w.Reason, cause)
 	if w.End && h.carried != nil {

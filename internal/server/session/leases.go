@@ -2,14 +2,13 @@ package session
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/conchlock/conch/algo"
 	"github.com/conchlock/conch/internal/rpc/fault"
 )
 
-var errStopping = fmt.Errorf("%w: the peer is being stopped", fault.ErrLost)
+var errStopping = fault.Lost("the peer is being stopped")
 
 // Holding names a hold for its client.
 type Holding struct {
