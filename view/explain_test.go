@@ -45,3 +45,18 @@ func TestExplain(t *testing.T) {
 		t.Errorf("a lock that is not listed: %s", l.Explain(now))
 	}
 }
+
+func TestExplainGivesNoEndForALiveReservation(t *testing.T) {
+	now := time.Now()
+	for want, r := range map[string]Reservation{
+		"reserved by deploy until it is released or no longer renewed": {Label: "deploy", Renewed: now},
+		"reserved until it is released or no longer renewed":           {Renewed: now},
+		"reserved for another 4m by deploy":                            {Label: "deploy", Renewed: now.Add(-time.Minute)},
+		"reserved for another 4m, and cannot be renewed":               {Renewed: now, Ended: "it was forced"},
+	} {
+		r.Until = now.Add(4 * time.Minute)
+		if got := r.Explain(now); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -49,11 +49,12 @@ func TestWaitIsExplained(t *testing.T) {
 					return seen.Load().Explain(time.Now())
 				}
 				who := fmt.Sprintf(`[^;]*@%s \(process %d, [^;]*\)`, regexp.QuoteMeta(host), os.Getpid())
-				held, reserved, blocked := "held by "+who+" for 3s, through peer b", "reserved for another .m by "+who, "no majority: b and c are down"
+				held, blocked := "held by "+who+" for 3s, through peer b", "no majority: b and c are down"
+				renewed, reserved := "reserved by "+who+" until it is released or no longer renewed", "reserved for another .m by "+who
 				want := map[holdkind.Kind]struct{ behind, cutOff string }{
 					holdkind.Plain: {held, blocked},
-					holdkind.Lease: {reserved, reserved + "; " + blocked},
-					holdkind.Step:  {held + "; " + reserved, reserved + "; " + blocked},
+					holdkind.Lease: {renewed, reserved + "; " + blocked},
+					holdkind.Step:  {held + "; " + renewed, reserved + "; " + blocked},
 				}[kind]
 				if got := explained(3 * time.Second); !regexp.MustCompile("^" + want.behind + "$").MatchString(got) {
 					t.Errorf("behind a holder: %s", got)

@@ -107,7 +107,7 @@ func TestLockNotAcquired(t *testing.T) {
 		holder, in := conchtest.Holding(t, at.Addr, at.Args("x")[1:]...)
 		shown := ", through peer a"
 		if at.Kind == holdkind.Lease {
-			shown = "; reserved for another "
+			shown = " until it is released or no longer renewed"
 		}
 		for _, flags := range [][]string{{"--try"}, {"-n"}, {"-w", "0.05"}, {"--wait", "0"}, {"--wait", "50ms"}, {"--wait", "50ms", "--code-not-acquired", "5"}} {
 			r := at.Lock(append(append([]string{"x"}, flags...), "--", "echo", "never")...)
