@@ -104,3 +104,16 @@ func TestRepeatedInitStartsThePeer(t *testing.T) {
 	try(exit.OK, "Start its peer with", "--no-start")
 	try(exit.False, "nothing was changed")
 }
+
+// Another conch init may have made the member, and may be starting its peer just now.
+func TestInitAllowsForAPeerThatIsStarting(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("../../../internal/peer/join/testdata/format-1")); err != nil {
+		t.Fatal(err)
+	}
+	code, _, stderr := conchtest.Run(t, program(), "init", "--dir", dir, "--no-start")
+	if code != exit.False || !strings.Contains(strings.Join(strings.Fields(stderr), " "), "if it is still starting, wait") {
+		t.Errorf("conch init exits with %d: %s", code, stderr)
+	}
+}

@@ -59,7 +59,7 @@ func (s *setup) mayBeLocal(cmd *cobra.Command) error {
 	case s.state.Local:
 		return nil
 	case s.state.State == statedir.Member:
-		return fmt.Errorf("%s. If its peer is not running, start it with %s. %s", s.alreadyMember(), s.state.Command("peer"), instead)
+		return fmt.Errorf("%s. If its peer is neither running nor starting, start it with %s. %s", s.alreadyMember(), s.state.Command("peer"), instead)
 	case s.service == nil && !cmd.Flags().Changed("dir") && serviceIsMember():
 		return fmt.Errorf("nothing was changed: the service conch makes this machine a member of a cluster; see conch status. %s", instead)
 	}
