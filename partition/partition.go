@@ -19,8 +19,9 @@
 // # Changing the number of partitions
 //
 // Replicas with different numbers of partitions never work at the same time. In a rolling deployment, the
-// new replicas wait until the last old one has stopped, and the remaining old ones do all the work
-// meanwhile. So a replica must count as ready without a partition.
+// new replicas wait as long as an old one holds its locks, and the remaining old ones do all the work
+// meanwhile. So a replica must count as ready without a partition. After an outage in which all old replicas
+// have lost their holds, the new number can win, and the old replicas then wait.
 //
 // The tokens of different partitions cannot be compared. If the change moves an item to another partition,
 // a fence for each partition does not protect that item from an old replica that was paused.
@@ -33,6 +34,8 @@
 //   - "orders/members" is shared by all replicas, until their functions have returned.
 //   - "orders/active" is shared by the replicas that take partitions. A replica leaves it when it begins to stop.
 //   - "orders/plan" is held by the replica that assigns the partitions. Its note lists the owners.
+//
+// A replica needs the rights to take and to see all these locks. The right "take" for "orders/*" gives both.
 //
 // A replica asks only for the locks that the plan gives it. So an outdated plan can delay a partition, but
 // never gives it two owners. While the voters have no room for notes, the plan cannot change.
