@@ -193,7 +193,7 @@ func TestLaptopIsToldWhichHostsAreMissing(t *testing.T) {
 
 func TestLaptopPeersExcludeEachOther(t *testing.T) {
 	m := newLaptop(t)
-	lines := commandsUnder(t, "docs/deploy.md", "A local cluster", 5)[2:]
+	lines := commandsUnder(t, "docs/reference/cluster.md", "Several peers on one machine", 3)
 	m.peer(strings.TrimPrefix(lines[0], "conch "))
 	for _, line := range lines[1:] {
 		m.invite("--addr unix:a/conch.sock")
