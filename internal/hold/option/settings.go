@@ -85,7 +85,7 @@ func (s *Settings) checkJob() error {
 	case s.Wrong != nil:
 		return s.Wrong
 	case s.IsJob() && !s.Share.Whole():
-		return errors.New("Once and Every need the whole lock, because several that share it could run at a time: use a Mutex")
+		return errors.New("a job needs the whole lock, because several that share it could run at a time: use a Mutex")
 	case s.Grace != nil && (s.Schedule == nil || !s.Schedule.IsCron()):
 		return errors.New("WithGrace applies only to a job with Schedule")
 	case s.Grace != nil && memo.CheckGrace(*s.Grace) != nil:
