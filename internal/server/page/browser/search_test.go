@@ -2,7 +2,6 @@ package browser
 
 import (
 	"fmt"
-	"os"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -87,11 +86,15 @@ func TestNamesStayAsTheyAre(t *testing.T) {
 	o.shell(`conch jobs pause nightly-report && conch jobs pause sync-prices && ! conch lock "$1" --once today -- false`, "Report for Acme Inc. Berlin")
 	o.says("#health h2", "Job Report for Acme Inc. Berlin has failed.")
 
-	if err := o.b.Process.Signal(os.Interrupt); err != nil {
+	// The real problems that begin with a peer's name, such as a failing disk, are hard to bring about.
+	o.do(chromedp.Evaluate[chromedp.Void](`
+		const parse = JSON.parse, added = { tone: "warn", text: "web2 cannot write to its disk" };
+		void (JSON.parse = (text) => parse(text, (key, value) => key == "findings" && value ? [...value, added] : value))`))
+	if err := o.b.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	o.says("#health .chip", "web2 down")
-	o.wait(`/web2/.test(document.querySelector("#health ul").innerText) && !document.body.innerText.includes("Web2")`)
+	o.says("#health ul", "web2 cannot write to its disk.")
 	o.fits("names")
 
 	if err := o.c.Process.Kill(); err != nil {
