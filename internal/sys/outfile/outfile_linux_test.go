@@ -144,7 +144,7 @@ func TestLinksAreNotGivenAway(t *testing.T) {
 
 func TestMistakes(t *testing.T) {
 	for _, m := range []struct{ what, test, in, old, new string }{
-		{"a link is replaced", "LinksAreFollowed", "Create", "target: target}", "target: path}"},
+		{"a link is replaced", "LinksAreFollowed", "Create", "createBeside(target,", "createBeside(path,"},
 		{"the file behind a descriptor is replaced", "DescriptorKeepsItsContent", "resolve", "err == nil && descriptors", "err != nil && descriptors"},
 		{"the file behind a descriptor is overwritten", "DescriptorKeepsItsContent", "Create", "|appendTo(info)", ""},
 	} {
