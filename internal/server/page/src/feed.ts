@@ -2,6 +2,7 @@ import type { News } from "./cluster.js";
 import { Stream } from "./stream.js";
 
 const patience = 6000; // milliseconds without a message from the tab that has the stream. The server sends a beat each second.
+const quiet = 250; // milliseconds without another tab beginning a stream
 
 // Message goes from the tab that has a stream to all others.
 interface Message {
@@ -21,7 +22,7 @@ export class Feed {
   private tabs?: BroadcastChannel;
   private stream?: Stream; // only while this tab reads for all
   private turn = 0; // the highest that is known
-  private timer?: number; // gives up on the tab that has the stream
+  private timer?: number; // for the next takeOver
 
   // Lost is called with a sentence whenever the earlier news may have become old.
   constructor(private readonly take: (n: News) => void, private readonly lost: (why: string) => void) {
@@ -75,8 +76,11 @@ export class Feed {
 
   private hear(message: Message): void {
     if (message.turn < this.turn) {
-      if (message.begins && this.stream) { // That tab has missed the beginning of this stream.
-        this.takeOver();
+      // That tab has missed the beginning of this stream, so this one begins again. It waits for quiet first:
+      // tabs that answered each such message at once would keep taking the stream from each other.
+      if (message.begins && this.stream) {
+        clearTimeout(this.timer);
+        this.timer = setTimeout((): void => this.takeOver(), quiet);
       }
       return;
     }

@@ -1,5 +1,6 @@
 import { Stream } from "./stream.js";
 const patience = 6000;
+const quiet = 250;
 export class Feed {
     take;
     lost;
@@ -53,7 +54,8 @@ export class Feed {
     hear(message) {
         if (message.turn < this.turn) {
             if (message.begins && this.stream) {
-                this.takeOver();
+                clearTimeout(this.timer);
+                this.timer = setTimeout(() => this.takeOver(), quiet);
             }
             return;
         }
