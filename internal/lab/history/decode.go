@@ -251,7 +251,7 @@ func (d *decoder) string() ([]byte, error) {
 
 	text := quoted[1 : len(quoted)-1]
 	if !utf8.Valid(text) {
-		return nil, fmt.Errorf("%q is no UTF-8", excerpt(text))
+		return nil, fmt.Errorf("%.60q is no UTF-8", text) // An excerpt would drop the bad bytes.
 	}
 	if bytes.IndexByte(text, '\\') >= 0 {
 		text, _ = jsontext.AppendUnquote(nil, quoted) // It only fails for half of a pair, which becomes U+FFFD.

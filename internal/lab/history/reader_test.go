@@ -29,6 +29,7 @@ func TestReaderRefuses(t *testing.T) {
 		{startLine + "garbage\n", `a.ndjson:2: invalid character 'g' at start of value: "garbage"`},
 		{startLine + `["torn`, `a.ndjson:2: there should be a { here: "[\"torn"`},
 		{startLine + edit(sendLine, `"l"`, "7"), `a.ndjson:2: lock: there should be a string here: "7,`},
+		{startLine + edit(sendLine, `"l"`, "\"\xff"+strings.Repeat("l", 70)+`"`), `a.ndjson:2: lock: "\xfflll`},
 		{startLine + sendLine[:50] + "\n" + stopLine, `a.ndjson:2: the line is not finished`},
 		{startLine + sendLine[:50] + "\n", `a.ndjson:2: the line is not finished`},
 		{startLine + stopLine + sendLine[:50], `a.ndjson:3: the line is not finished`},
