@@ -25,6 +25,8 @@ func deaths(s *scene) {
 	}
 }
 
+func unreadHistory(s *scene) { s.leads = view.Holds{} }
+
 func TestDecideDeaths(t *testing.T) {
 	const keepDying = `NEW: the leaders of app keep failing. The last was v2 on web1 \(lost: its program died\). ` +
 		`.* conch history app .* must close its client first.`
@@ -32,6 +34,7 @@ func TestDecideDeaths(t *testing.T) {
 	play(t, map[string][]step{
 		"repaired":                  {reported, silent(minute, deaths), silent(5*minute, ledSince(2*minute)), sends(steadyAgain, hour, ledSince(2*minute))},
 		"removed":                   {reported, sends("OVER: app no longer fails, but nobody leads it", hour)},
+		"an unreadable history":     {reported, silent(minute, unreadHistory), silent(2*minute, deaths)},
 		"a steady leader":           {silent(0, deaths, ledSince(-hour))},
 		"another team's service":    {silent(0, deaths, prefixed)},
 		"the command's cause first": {sends(keepFailing, 0, deaths, crashes(2))},
