@@ -55,6 +55,14 @@ func TestFilter(t *testing.T) {
 		o.filter("cafe")
 		o.lists("locks", "café")
 	})
+	step("another spelling", func(o *operated) {
+		const typed = "\u2699\ufe0f\u00a0re\u2011build"
+		o.hold("web2", "lock", typed, "the builder")
+		o.filter(typed)
+		o.lists("locks", "\u2699 re-build")
+		o.do(chromedp.KeyEvent(kb.Enter))
+		o.says("#why", "the builder")
+	})
 	step("the lock of conch alerts", func(o *operated) {
 		o.hold("web2", "lock", "price-alerts-20270108", "the mailer")
 		o.filter("mailer")

@@ -10,7 +10,7 @@ import type { Live } from "./live.js";
 import { peerRows } from "./peers.js";
 import { leaderRows, lockRows } from "./rows.js";
 import { matches, type Row, Table, wordsOf } from "./table.js";
-import { count } from "./words.js";
+import { count, spelled } from "./words.js";
 
 // The sections that an address can name, with their selectors.
 const sections = new Map([["jobs", "#jobs"], ["leaders", "#leaders"], ["locks", "#locks"], ["peers", "#members"]]);
@@ -88,7 +88,7 @@ export class Overview {
 
   // typedName is the filter as the name of a lock. It is empty if the filter asks for a state.
   private get typedName(): string {
-    return /(^|\s)is:/.test(this.filter.value) ? "" : this.filter.value.trim().normalize();
+    return /(^|\s)is:/.test(this.filter.value) ? "" : spelled(this.filter.value).trim();
   }
 
   private openLock(lock: string): void {

@@ -1,4 +1,5 @@
 import { get, h, patch } from "./dom.js";
+import { spelled } from "./words.js";
 
 export type Cell = (Node | string)[];
 
@@ -15,7 +16,7 @@ const few = 12; // A table shows so many rows until somebody wants all.
 
 // fold drops case and accents.
 function fold(text: string): string {
-  return text.normalize("NFD").replace(/[\u0300-\u036f]/g, "").normalize().toLowerCase();
+  return spelled(text).normalize("NFD").replace(/[\u0300-\u036f]/g, "").normalize().toLowerCase();
 }
 
 // wordsOf splits a filter. An exit code counts as one word, whose final space keeps it from matching a longer number.

@@ -46,8 +46,13 @@ export function duration(seconds: number): string {
   return hours > 0 ? `${hours}h${min % 60}m` : min > 0 ? `${min}m` : `${s}s`;
 }
 
+// spelled spells a typed text as the peers spell the names of locks, in lockname.Normal. It keeps white space at the ends.
+export function spelled(typed: string): string {
+  return typed.replace(/\p{Zs}/gu, " ").replace(/[\u2010\u2011]/g, "-").replace(/\p{Variation_Selector}/gu, "").normalize();
+}
+
 // capital makes a text the beginning of a sentence.
-export function capital(text: string): string {
+function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 

@@ -8,7 +8,7 @@ import { jobRows, stateFilters } from "./jobs.js";
 import { peerRows } from "./peers.js";
 import { leaderRows, lockRows } from "./rows.js";
 import { matches, Table, wordsOf } from "./table.js";
-import { count } from "./words.js";
+import { count, spelled } from "./words.js";
 const sections = new Map([["jobs", "#jobs"], ["leaders", "#leaders"], ["locks", "#locks"], ["peers", "#members"]]);
 export class Overview {
     filter = get("#filter");
@@ -77,7 +77,7 @@ export class Overview {
         }
     }
     get typedName() {
-        return /(^|\s)is:/.test(this.filter.value) ? "" : this.filter.value.trim().normalize();
+        return /(^|\s)is:/.test(this.filter.value) ? "" : spelled(this.filter.value).trim();
     }
     openLock(lock) {
         this.live?.choose(lock);

@@ -1,7 +1,8 @@
 import { get, h, patch } from "./dom.js";
+import { spelled } from "./words.js";
 const few = 12;
 function fold(text) {
-    return text.normalize("NFD").replace(/[\u0300-\u036f]/g, "").normalize().toLowerCase();
+    return spelled(text).normalize("NFD").replace(/[\u0300-\u036f]/g, "").normalize().toLowerCase();
 }
 export function wordsOf(filter) {
     return `${fold(filter)} `.match(/exit code \d+ |\S+/g) ?? [];

@@ -32,7 +32,10 @@ export function duration(seconds) {
     }
     return hours > 0 ? `${hours}h${min % 60}m` : min > 0 ? `${min}m` : `${s}s`;
 }
-export function capital(text) {
+export function spelled(typed) {
+    return typed.replace(/\p{Zs}/gu, " ").replace(/[\u2010\u2011]/g, "-").replace(/\p{Variation_Selector}/gu, "").normalize();
+}
+function capital(text) {
     return text.charAt(0).toUpperCase() + text.slice(1);
 }
 export function sentence(text, names) {
