@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,9 +15,9 @@ import (
 )
 
 // waitAsHold does what conch hold x --once k does until it would print its first line.
-func waitAsHold(t *testing.T, from conch.Locks, kind holdkind.Kind, in *programInput) error {
+func waitAsHold(t *testing.T, from conch.Locks, kind holdkind.Kind, in *programInput, flags ...string) error {
 	t.Helper()
-	p, err := parse(t.Context(), io.Discard, "x", append(kind.Flags(), "--once", "k"))
+	p, err := parse(t.Context(), io.Discard, "x", slices.Concat(kind.Flags(), flags, []string{"--once", "k"}))
 	if err != nil {
 		return err
 	}
@@ -110,5 +111,18 @@ func TestHoldWithClosedInputOnlyChecksAJob(t *testing.T) {
 		if err := waitAsHold(t, c.Client("a"), kind, in); !errors.Is(err, conch.ErrDone) {
 			t.Errorf("after a success: got %v, want ErrDone", err)
 		}
+	})
+}
+
+func TestHoldWithClosedInputAndOtherLocksUsesNoAttempt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		kind := holdkind.Plain // The other kinds refuse --and.
+		c, in := kind.Cluster(t, 3), watchInput(strings.NewReader(""))
+		synctest.Wait()
+		if err := waitAsHold(t, c.Client("a"), kind, in, "--and", "y"); !errors.Is(err, errInputClosed) {
+			t.Errorf("got %v, want %v", err, errInputClosed)
+		}
+		expectAttemptLeft(t, c.Client("b"), kind)
 	})
 }
