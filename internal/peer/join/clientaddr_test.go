@@ -16,8 +16,9 @@ func TestCredentialHasTheAddressOfThisStart(t *testing.T) {
 		w.stop("a", "b", "c")
 
 		// Without a majority, a cannot announce its new address, and its pauses between attempts grow.
+		// One attempt fails after 54 s. The voters are ready for a change before the next one, after 64 s.
 		a := must(w.try(conch.Config{Name: "a", ClientAddr: ":7421"}))
-		<-time.After(time.Minute)
+		<-time.After(55 * time.Second)
 		w.start("", "b")
 		lock(t, a)
 
