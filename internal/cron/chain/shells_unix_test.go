@@ -168,6 +168,12 @@ func TestExitCodes(t *testing.T) {
 			"time emit && quit 3 | pass":                3,
 			"time quit 3 &":                             3,
 
+			// After a redirection, a keyword is an ordinary word.
+			"2>&1 time quit 3 | pass >new && emit >replaced": 3,
+			"quit 3 | >'a b' time pass && emit >replaced":    3,
+			`2>"$WORK/log" export V=1 && quit 3 | pass`:      3,
+			"2>log time emit | time pass && quit 3 | pass":   3,
+
 			// A reader may leave early, and only its writers are excused.
 			"flood | first":                         0,
 			"set -e; flood | pass | first":          0,
@@ -197,6 +203,17 @@ func TestBashTimesTheWholePipeline(t *testing.T) {
 		script := sh.rewrite("exec 2>&1; time emit | warn && emit next")
 		if got := sh.run(script); !script.IsRewritten() || !strings.Contains(got.output, "warning\ntimed by bash\n[next]") {
 			t.Errorf("got %+v", got)
+		}
+	})
+}
+
+// Bash gives its input to a lone pipeline in the background, unless it times that pipeline.
+func TestBackgroundGetsTheInputThatItWouldGet(t *testing.T) {
+	eachShell(t, func(t *testing.T, sh shell) {
+		for _, line := range []string{"pass | pass &", "time pass | pass &", "time -p pass | pass &", "2>&1 time pass | pass &"} {
+			if got, want := sh.run(sh.rewrite(line)), sh.run(Script{Command: line}); got.output != want.output {
+				t.Errorf("%s: got %q, want %q", line, got.output, want.output)
+			}
 		}
 	})
 }
