@@ -121,6 +121,7 @@ func TestAHiddenSocketIsLeftBehind(t *testing.T) {
 		s := serve(t, path, "a")
 		s.Leave(func() bool { return true }, true)
 		if lockDeleted {
+			system.SkipUnderWine(t, "it shows a deleted file for as long as that is open")
 			remove(t, path+lockSuffix)
 		}
 		if err := s.Close(); err != nil {
