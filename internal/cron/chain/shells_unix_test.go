@@ -172,6 +172,7 @@ func TestExitCodes(t *testing.T) {
 			"2>&1 time quit 3 | pass >new && emit >replaced": 3,
 			"quit 3 | >'a b' time pass && emit >replaced":    3,
 			`2>"$WORK/log" export V=1 && quit 3 | pass`:      3,
+			"2>$(echo a).log time quit 3 | pass":             3,
 			"2>log time emit | time pass && quit 3 | pass":   3,
 
 			// A reader may leave early, and only its writers are excused.
