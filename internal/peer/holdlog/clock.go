@@ -72,6 +72,7 @@ func (r *reader) latestTime(e *Entry, t time.Time) time.Time   { return t.Add(ma
 func (r *reader) checkTimes(e *Entry) {
 	doubt := r.doubt(e)
 	if doubt == 0 {
+		r.checkStart(e)
 		return
 	}
 
@@ -94,6 +95,15 @@ func (r *reader) checkTimes(e *Entry) {
 		reason = fmt.Sprintf("its clock was set back by %s, so its holds may be listed that much later", -doubt.Round(time.Second))
 	}
 	r.gap(r.self, from, cmp.Or(to, e.Since), reason)
+}
+
+// checkStart reports a gap if the query misses a reservation that has ended long before its stored start. That
+// start is by the clock of another peer or run, so nothing says when the reservation really began.
+func (r *reader) checkStart(e *Entry) {
+	endsBeforeStart := e.Kind == Reservation && e.Event != Held && e.Since.Sub(e.At) >= hidingSkew
+	if endsBeforeStart && !overlaps(&r.query, e.Since, e.At) && overlaps(&r.query, time.Time{}, e.At) {
+		r.gap(r.self, time.Time{}, e.At, "a reservation has ended before it began, so a wrong clock may hide it")
+	}
 }
 
 // findContradictions reports the runs that began before an earlier one had ended, or the reverse. One of the two

@@ -21,7 +21,17 @@ import (
 // The logs, their files and the merging are real. A model takes the place of the nodes, so that each peer can have
 // a wall clock of its own.
 func TestEachHoldIsListedOrInAGap(t *testing.T) {
+	var seeds []uint64
 	for seed := range longtest.Rounds[uint64](32, 640, 6400) {
+		seeds = append(seeds, seed)
+	}
+	for _, seed := range []uint64{2775, 4551} { // In these, wrong clocks meet a moved hold and a reservation.
+		if !slices.Contains(seeds, seed) {
+			seeds = append(seeds, seed)
+		}
+	}
+
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, seed)
