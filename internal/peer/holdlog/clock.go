@@ -80,7 +80,7 @@ func (r *reader) checkTimes(e *Entry) {
 	switch {
 	case e.Event == Held:
 		to, storedTo = time.Time{}, time.Time{}
-	case e.Kind != Reservation:
+	case e.Kind != Reservation && e.Move == 0: // It began here.
 	case r.earliestTime(e, e.Since).After(to): // Its start is by another clock, which was wrong too.
 		from = time.Time{}
 	default: // Its start may be by another clock, which was right.
@@ -97,35 +97,41 @@ func (r *reader) checkTimes(e *Entry) {
 	r.gap(r.self, from, cmp.Or(to, e.Since), reason)
 }
 
-// checkStart reports a gap if the query misses a reservation that has ended long before its stored start. That
-// start is by the clock of another peer or run, so nothing says when the reservation really began.
+// checkStart reports a gap if the query misses a hold whose stored start is much later than an entry about it.
+// The start of a reservation or of a moved hold can be by another clock, which must then have been ahead.
 func (r *reader) checkStart(e *Entry) {
-	endsBeforeStart := e.Kind == Reservation && e.Event != Held && e.Since.Sub(e.At) >= hidingSkew
-	if endsBeforeStart && !overlaps(&r.query, e.Since, e.At) && overlaps(&r.query, time.Time{}, e.At) {
-		r.gap(r.self, time.Time{}, e.At, "a reservation has ended before it began, so a wrong clock may hide it")
+	if e.Since.Sub(e.At) < hidingSkew {
+		return
+	}
+
+	from, to := time.Time{}, e.At
+	if e.Event == Held {
+		from, to = e.At, e.Since
+	}
+	if !overlaps(&r.query, e.Since, to) && overlaps(&r.query, from, to) {
+		r.gap(r.self, from, to, "a wrong clock has dated a hold, so that hold may be listed too late")
 	}
 }
 
 // findContradictions reports the runs that began before an earlier one had ended, or the reverse. One of the two
 // had a wrong clock. So the gap reaches from the last run that contradicts no other to the next such run.
 func (r *reader) findContradictions() {
-	isSuspect := make([]bool, len(r.order))
 	var ended time.Time
-	for i, run := range r.order {
-		isSuspect[i] = ended.Sub(run.start()) >= hidingSkew
+	for _, run := range r.order {
+		run.contradicts = ended.Sub(run.start()) >= hidingSkew
 		ended = latest(ended, run.end())
 	}
 	began := r.answer.Now
-	for i, run := range slices.Backward(r.order) {
-		isSuspect[i] = isSuspect[i] || run.end().Sub(began) >= hidingSkew
+	for _, run := range slices.Backward(r.order) {
+		run.contradicts = run.contradicts || run.end().Sub(began) >= hidingSkew
 		began = earliest(began, run.start())
 	}
 
 	// The peer that asks checks the clock of the present run.
 	var from time.Time
 	inGap := false
-	for i, run := range r.order {
-		if isSuspect[i] && run != r.runs[r.run] {
+	for _, run := range r.order {
+		if run.contradicts && run != r.runs[r.run] {
 			inGap = true
 			continue
 		}

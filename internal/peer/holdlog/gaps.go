@@ -29,6 +29,7 @@ type run struct {
 	next        *run          // in reader.order
 
 	stopped      bool
+	contradicts  bool      // Its times contradict those of another run.
 	damaged      bool      // A line that may be one of its own is damaged.
 	droppedSince time.Time // zero if it has dropped no entry
 }

@@ -25,7 +25,7 @@ func TestEachHoldIsListedOrInAGap(t *testing.T) {
 	for seed := range longtest.Rounds[uint64](32, 640, 6400) {
 		seeds = append(seeds, seed)
 	}
-	for _, seed := range []uint64{2775, 4551} { // In these, wrong clocks meet a moved hold and a reservation.
+	for _, seed := range []uint64{94, 596, 2775, 4551} { // In these, wrong clocks meet moved holds and a reservation.
 		if !slices.Contains(seeds, seed) {
 			seeds = append(seeds, seed)
 		}
@@ -102,7 +102,7 @@ type modelHold struct {
 	lock, kind  string
 	token, move uint64
 	start, end  time.Time // end is zero while it lasts
-	since       time.Time // the start of a reservation, by the clock of its first peer
+	since       time.Time // the start that a reservation or a ticket carries, by the clock of the first peer
 	at          *modelPeer
 	peers       []string // all that had to record something about it
 	isCommand   bool
@@ -296,6 +296,7 @@ func (w *world) moveTo(h *modelHold, p *modelPeer) {
 func (h *modelHold) resume(p *modelPeer) {
 	h.at, h.peers, h.end, h.logged = p, append(h.peers, p.cfg.Owner.Peer), time.Time{}, 0
 	h.move++
+	h.since = earliest(h.since, p.cfg.Now())
 	h.logStart(2)
 }
 
@@ -310,7 +311,7 @@ func (h *modelHold) logStart(state int) {
 func (h *modelHold) entry(event Event) Entry {
 	now := h.at.cfg.Now()
 	e := Entry{At: now, Event: event, Lock: h.lock, Token: h.token, Move: h.move, Kind: h.kind, Since: now.Add(-time.Since(h.start))}
-	if h.kind == Reservation {
+	if h.kind == Reservation || h.move > 0 {
 		e.Since = h.since
 	}
 	return e
