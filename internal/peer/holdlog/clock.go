@@ -80,7 +80,7 @@ func (r *reader) checkTimes(e *Entry) {
 	switch {
 	case e.Event == Held:
 		to, storedTo = time.Time{}, time.Time{}
-	case e.Kind != Reservation && e.Move == 0: // It began here.
+	case e.beganHere():
 	case r.earliestTime(e, e.Since).After(to): // Its start is by another clock, which was wrong too.
 		from = time.Time{}
 	default: // Its start may be by another clock, which was right.
@@ -98,9 +98,9 @@ func (r *reader) checkTimes(e *Entry) {
 }
 
 // checkStart reports a gap if the query misses a hold whose stored start is much later than an entry about it.
-// The start of a reservation or of a moved hold can be by another clock, which must then have been ahead.
+// The other clock that gave the start must then have been ahead.
 func (r *reader) checkStart(e *Entry) {
-	if e.Since.Sub(e.At) < hidingSkew {
+	if e.beganHere() || e.Since.Sub(e.At) < hidingSkew {
 		return
 	}
 

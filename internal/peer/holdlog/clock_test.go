@@ -89,3 +89,30 @@ func TestMovedHoldWhoseTicketHasAWrongStart(t *testing.T) {
 		return at
 	})
 }
+
+// The dead leader's peer stays away for hours, so only the successors say until when the hold can have lasted.
+func TestClockStepLetsNoDeadHoldLinger(t *testing.T) {
+	for step, successors := range map[time.Duration]uint64{2 * time.Second: 1, time.Hour: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 0)
+			defer w.close()
+			a, b := w.peers[0], w.peers[1]
+			a.record(Entry{Event: Held, Kind: "leader", Token: 1, Since: time.Now()})
+			w.stop(a, false)
+			for i := range successors {
+				w.pass(time.Minute)
+				b.record(Entry{Event: Released, Kind: "leader", Token: 2 + i, Since: b.cfg.Now()})
+				b.wrong.Store(int64(step))
+			}
+			w.pass(3 * time.Hour)
+			at := time.Now()
+			w.pass(time.Hour)
+			w.start(a)
+
+			past := w.ask(view.HoldsQuery{Lock: "x", Since: at, Until: at})
+			if len(past.Holds) > 0 {
+				t.Errorf("after a step of %s, got %+v", step, past.Holds)
+			}
+		})
+	}
+}
