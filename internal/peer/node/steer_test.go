@@ -32,7 +32,7 @@ func TestForcedHold(t *testing.T) {
 		if !errors.Is(cause, fault.ErrLost) || !strings.Contains(cause.Error(), "root@here forced an unlock: it hangs") {
 			t.Errorf("the context's cause is %v", cause)
 		}
-		if why := fault.WhyLost(cause); why.Error() != end.Forced() || !errors.Is(cause, fault.ErrRevoked) {
+		if why := fault.WhyLost(cause); why == nil || why.Error() != end.Forced() || !errors.Is(cause, fault.ErrRevoked) {
 			t.Errorf("the reason for the loss is %q", why)
 		}
 		select {
