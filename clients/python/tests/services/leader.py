@@ -44,6 +44,12 @@ def two_forced_unlocks(stage):
             assert result.returncode == 0, result.stderr
 
 
+def many_forced_unlocks(stage):
+    """Change the leader so often that two changes fall into one period, even on a slow machine."""
+    for _ in range(10):
+        two_forced_unlocks(stage)
+
+
 def a_frozen_leader(stage, times=4):
     """Freeze the leader until its successor has run the job. It wakes with its timer due.
 

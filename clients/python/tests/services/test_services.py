@@ -175,7 +175,7 @@ WITHDRAWN = {
     "job-first": (
         withdrawn.ASYNC_LEADER,
         LEADERS["uvicorn"],
-        leader.two_forced_unlocks,
+        leader.many_forced_unlocks,
         "two runs",
     ),
     "no-check": (
