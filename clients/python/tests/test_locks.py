@@ -31,14 +31,15 @@ def test_one_holder_at_a_time(cluster, connect, name, background):
 
 
 @pytest.mark.filterwarnings("ignore:wait=-1")
-@pytest.mark.parametrize("wait", [0, 0.05, -1])
+@pytest.mark.parametrize("wait", [0, 0.05, 1, -1])
 @each_kind
 def test_a_wait_that_is_over_leaves_no_request(cluster, one, other, name, wait):
     with one.lock(name):
         with pytest.raises(conch.NotAcquired, match="not acquired") as caught:
             other.lock(name, wait)
         assert caught.value.code == "deadline_exceeded" and caught.value.name == "NOT_ACQUIRED"
-        assert isinstance(caught.value, (conch.Taken, conch.CannotTell)) == (wait <= 0)
+        if wait != 0.05:  # So short a wait can be over before the request, which then is a try.
+            assert isinstance(caught.value, (conch.Taken, conch.CannotTell)) == (wait <= 0)
         cluster.await_waiters(name, 0)
 
 
