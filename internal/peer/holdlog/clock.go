@@ -72,7 +72,6 @@ func (r *reader) latestTime(e *Entry, t time.Time) time.Time   { return t.Add(ma
 func (r *reader) checkTimes(e *Entry) {
 	doubt := r.doubt(e)
 	if doubt == 0 {
-		r.checkStart(e)
 		return
 	}
 
@@ -98,9 +97,9 @@ func (r *reader) checkTimes(e *Entry) {
 }
 
 // checkStart reports a gap if the query misses a hold whose stored start is much later than an entry about it.
-// The other clock that gave the start must then have been ahead.
+// That happens if the start is by another clock, which was ahead, or if it leaves out a suspension of the machine.
 func (r *reader) checkStart(e *Entry) {
-	if e.beganHere() || e.Since.Sub(e.At) < hidingSkew {
+	if e.Since.Sub(e.At) < hidingSkew {
 		return
 	}
 

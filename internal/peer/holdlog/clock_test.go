@@ -39,33 +39,46 @@ func (w *world) crashAfterAnEntry(p *modelPeer) {
 }
 
 func TestReservationThatOutlastsTheErrorOfItsStart(t *testing.T) {
-	checkFirstHold(t, func(w *world, a, _ *modelPeer) time.Time {
-		since := time.Now().Add(10 * time.Minute)
-		a.record(Entry{Event: Held, Kind: Reservation, Token: 1, Since: since})
-		w.pass(2 * time.Minute)
-		at := time.Now()
+	for _, laterStep := range []time.Duration{0, 2 * time.Second} {
+		checkFirstHold(t, func(w *world, a, _ *modelPeer) time.Time {
+			since := time.Now().Add(10 * time.Minute)
+			a.record(Entry{Event: Held, Kind: Reservation, Token: 1, Since: since})
+			w.pass(2 * time.Minute)
+			at := time.Now()
 
-		w.pass(time.Hour)
-		a.record(Entry{Event: Released, Kind: Reservation, Token: 1, Since: since})
-		return at
-	})
+			w.pass(time.Hour)
+			a.record(Entry{Event: Released, Kind: Reservation, Token: 1, Since: since})
+			a.wrong.Store(int64(laterStep))
+			w.pass(time.Second)
+			return at
+		})
+	}
 }
 
+// A reservation keeps its wrong start, even if it ends after the clock was corrected.
 func TestSuccessorWithASlowClockEndsNoHold(t *testing.T) {
-	checkFirstHold(t, func(w *world, a, b *modelPeer) time.Time {
-		a.record(Entry{Event: Held, Kind: "leader", Token: 1, Since: time.Now()})
-		w.pass(50 * time.Minute)
-		at := time.Now()
-		w.pass(10 * time.Minute)
-		w.crashAfterAnEntry(a)
+	for kind, event := range map[string]Event{"leader": Released, Reservation: Held} {
+		checkFirstHold(t, func(w *world, a, b *modelPeer) time.Time {
+			a.record(Entry{Event: Held, Kind: "leader", Token: 1, Since: time.Now()})
+			w.pass(50 * time.Minute)
+			at := time.Now()
+			w.pass(10 * time.Minute)
+			w.crashAfterAnEntry(a)
 
-		b.wrong.Store(int64(-30 * time.Minute))
-		w.pass(20 * time.Second)
-		b.record(Entry{Event: Released, Kind: "leader", Token: 2, Since: b.cfg.Now()})
-		w.start(a)
-		b.wrong.Store(0)
-		return at
-	})
+			b.wrong.Store(int64(-30 * time.Minute))
+			w.pass(20 * time.Second)
+			successor := Entry{Event: event, Kind: kind, Token: 2, Since: b.cfg.Now()}
+			b.record(successor)
+			w.start(a)
+			b.wrong.Store(0)
+
+			if event == Held {
+				w.pass(time.Minute)
+				b.record(successor.as(Released))
+			}
+			return at
+		})
+	}
 }
 
 func TestMovedHoldWhoseTicketHasAWrongStart(t *testing.T) {
@@ -103,6 +116,7 @@ func TestClockStepLetsNoDeadHoldLinger(t *testing.T) {
 				w.pass(time.Minute)
 				b.record(Entry{Event: Released, Kind: "leader", Token: 2 + i, Since: b.cfg.Now()})
 				b.wrong.Store(int64(step))
+				w.pass(time.Second)
 			}
 			w.pass(3 * time.Hour)
 			at := time.Now()
@@ -115,4 +129,14 @@ func TestClockStepLetsNoDeadHoldLinger(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Release 0.15 has counted the start back from the moment of waking, but has dated the loss by the end of the lease.
+func TestSuspendedHoldThatBeginsAfterItsEnd(t *testing.T) {
+	checkFirstHold(t, func(w *world, a, _ *modelPeer) time.Time {
+		at := time.Now()
+		w.pass(8 * time.Hour)
+		a.log.Add(Entry{At: at.Add(10 * time.Second), Event: Lost, Lock: "x", Kind: "lock", Token: 1, Since: time.Now()})
+		return at
+	})
 }
