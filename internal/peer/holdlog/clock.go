@@ -99,13 +99,17 @@ func (r *reader) checkTimes(e *Entry) {
 // checkStart reports a gap if the query misses a hold whose stored start is much later than an entry about it.
 // That happens if the start is by another clock, which was ahead, or if it leaves out a suspension of the machine.
 func (r *reader) checkStart(e *Entry) {
-	if e.Since.Sub(e.At) < hidingSkew {
+	if e.Since.Sub(r.latestTime(e, e.At)) < hidingSkew {
 		return
 	}
 
 	from, to := time.Time{}, e.At
-	if e.Event == Held {
+	switch {
+	case e.Event == Held:
 		from, to = e.At, e.Since
+	case e.beganHere():
+		run := r.runs[e.Run]
+		from = earliest(run.first, run.start())
 	}
 	if !overlaps(&r.query, e.Since, to) && overlaps(&r.query, from, to) {
 		r.gap(r.self, from, to, "a wrong clock has dated a hold, so that hold may be listed too late")

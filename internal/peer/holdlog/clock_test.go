@@ -140,3 +140,35 @@ func TestSuspendedHoldThatBeginsAfterItsEnd(t *testing.T) {
 		return at
 	})
 }
+
+func TestLateStartMakesNoGapLongBeforeIt(t *testing.T) {
+	for name, scene := range map[string]func(w *world, a *modelPeer){
+		"suspended in a later run": func(w *world, a *modelPeer) {
+			w.stop(a, true)
+			w.start(a)
+			w.pass(8 * time.Hour)
+			a.log.Add(Entry{At: time.Now().Add(-time.Hour), Event: Lost, Lock: "x", Kind: "lock", Token: 1, Since: time.Now()})
+		},
+		"moved to a clock that was corrected": func(w *world, a *modelPeer) {
+			a.wrong.Store(int64(-5 * time.Hour))
+			w.pass(time.Second)
+			a.record(Entry{Event: Held, Kind: "leader", Token: 1, Move: 1, Since: time.Now()})
+			a.wrong.Store(0)
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 0)
+			defer w.close()
+			w.pass(time.Hour)
+			at := time.Now()
+			w.pass(3 * time.Hour)
+			scene(w, w.peers[0])
+			w.pass(time.Hour)
+
+			past := w.ask(view.HoldsQuery{Lock: "x", Since: at, Until: at})
+			if len(past.Gaps) > 0 {
+				t.Errorf("%s: got %+v", name, past.Gaps)
+			}
+		})
+	}
+}
